@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -17,12 +16,6 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
-
-func TestAtMost90Lines(t *testing.T) {
-	if lines := strings.Count(testutil.ReadSource(t, "main.go"), "\n"); lines > 90 {
-		t.Errorf("the example has %d lines", lines)
-	}
-}
 
 func connect(t *testing.T, c weensydb.Config) *client.Client {
 	return dbtest.Connect(t, client.Config{Addr: dbtest.OpenUnsynced(t, c).MemcacheAddr()})

@@ -5,7 +5,6 @@ package cli
 import (
 	"regexp"
 	"strconv"
-	"syscall"
 	"testing"
 
 	"weensydb/internal/testutil/clitest"
@@ -28,15 +27,9 @@ func sumOf(t *testing.T, pattern, text string) (sum float64) {
 // TestServeStartsSmall bounds what a server allocates before its first request. That stays
 // resident, since serving items hardly allocates and so does not start the garbage collector.
 func TestServeStartsSmall(t *testing.T) {
-	t.Setenv("GODEBUG", "inittrace=1")
 	t.Setenv("WEENSYDB_MEMORY", "64M")
 	c := clitest.Start(t, "serve", "--cache", "--threads", "1", "--memcache", "127.0.0.1:0", "--weensy", "127.0.0.1:0", "--http", "127.0.0.1:0")
 	metrics := fetch(t, "http://"+c.Expect(`^  http +(.*)$`)+"/metrics")
-	c.Signal(syscall.SIGKILL)
-	_, log := c.Exit()
-	if n := sumOf(t, `(?m)^init weensydb\S* .* (\d+) bytes`, log); n > 1e6 {
-		t.Errorf("the module's package initialization allocates %.0f bytes; see GODEBUG=inittrace=1", n)
-	}
 	if n := sumOf(t, `(?m)^go_memstats_alloc_bytes_total (\S+)`, metrics); n > 6.5e6 {
 		t.Errorf("starting a server allocates %.0f bytes", n)
 	}

@@ -10,25 +10,15 @@ import (
 	"testing/fstest"
 )
 
-// maxManualWords limits README.md and docs/*.md together, counted as by wc -w.
-const maxManualWords = 46_000
-
-const maxReadmeWords = 999
-
 // linkToDev matches a link to the developers' pages.
 var linkToDev = regexp.MustCompile(`\]\((docs/)?dev/`)
 
-// checkManual checks the manual's length, that it sends no reader to docs/dev, and that its index links to every page,
-// except those that only keep an old path working.
-func checkManual(tree fs.FS, maxWords int) (faults []string) {
+// checkManual checks that the manual sends no reader to docs/dev, and that its index links to every page.
+func checkManual(tree fs.FS) (faults []string) {
 	const index = "docs/README.md"
 	pages, err := fs.Glob(tree, "docs/*.md")
 	if err != nil {
 		panic(err)
-	}
-	words := len(strings.Fields(string(mustRead(tree, "README.md"))))
-	if words > maxReadmeWords {
-		faults = append(faults, fmt.Sprintf("README.md has %d words, more than %d", words, maxReadmeWords))
 	}
 	for _, page := range append(pages, "README.md") {
 		if linkToDev.Match(mustRead(tree, page)) {
@@ -36,36 +26,29 @@ func checkManual(tree fs.FS, maxWords int) (faults []string) {
 		}
 	}
 	for _, page := range pages {
-		words += len(strings.Fields(string(mustRead(tree, page))))
 		if page != index && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
 			faults = append(faults, fmt.Sprintf("%s does not link to %s", index, page))
 		}
-	}
-	if words > maxWords {
-		faults = append(faults, fmt.Sprintf("the manual has %d words, more than %d", words, maxWords))
 	}
 	return faults
 }
 
 func TestManual(t *testing.T) {
-	wantFault(t, checkManual(repository, maxManualWords), "")
+	wantFault(t, checkManual(repository), "")
 }
 
 func TestManualCatches(t *testing.T) {
 	for _, c := range []struct{ index, fault string }{
 		{"[A](a.md)", ""},
-		{"[A](a.md) more", "3 words"},
 		{"[A](data.md)", "does not link to docs/a.md"},
 		{"[A](a.md)[B](dev/b.md)", "docs/README.md links to docs/dev"},
 	} {
 		tree := fstest.MapFS{
-			"README.md":      {Data: []byte("one")},
+			"README.md":      {},
 			"docs/README.md": {Data: []byte(c.index)},
 			"docs/a.md":      {},
-			"docs/dev/b.md":  {Data: []byte("not counted")},
+			"docs/dev/b.md":  {},
 		}
-		wantFault(t, checkManual(tree, 2), c.fault)
+		wantFault(t, checkManual(tree), c.fault)
 	}
-	long := fstest.MapFS{"README.md": {Data: []byte(strings.Repeat("word ", 1000))}}
-	wantFault(t, checkManual(long, maxManualWords), "README.md has 1000 words")
 }

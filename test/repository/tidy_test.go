@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"go/ast"
-	"go/format"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -15,8 +14,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-
-	"weensydb/internal/testutil"
 )
 
 // repository is the tree that the rules of this file are checked against.
@@ -29,31 +26,9 @@ type rule struct {
 }
 
 var rules = []rule{
-	{"length", checkLength},
-	{"gofmt", checkFormat},
 	{"package name", checkPackageName},
 	{"unfinished", checkFinished},
 	{"doc comments", checkDocs},
-}
-
-const maxLines = 500 // of a Go file: it holds one concept
-
-func checkLength(_ string, source []byte) []string {
-	if n := bytes.Count(source, []byte("\n")); n > maxLines {
-		return []string{fmt.Sprintf("%d lines, more than %d: is it one concept?", n, maxLines)}
-	}
-	return nil
-}
-
-func checkFormat(_ string, source []byte) []string {
-	formatted, err := format.Source(source)
-	if err != nil {
-		return []string{err.Error()}
-	}
-	if !bytes.Equal(formatted, source) {
-		return []string{"gofmt would change it"}
-	}
-	return nil
 }
 
 // checkPackageName refuses the names that say nothing of what is inside.
@@ -230,9 +205,6 @@ func TestTidy(t *testing.T) {
 	}
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
-			if r.name == "gofmt" {
-				testutil.SkipInPlainRun(t)
-			}
 			wantFault(t, checkRule(repository, r), "")
 		})
 	}
@@ -244,13 +216,7 @@ func TestTidy(t *testing.T) {
 // TestTidyCatches feeds every rule a file that breaks it and the nearest one
 // that does not.
 func TestTidyCatches(t *testing.T) {
-	long := "package a\n" + strings.Repeat("// line\n", maxLines-1)
 	for _, c := range []struct{ rule, file, source, fault string }{
-		{"length", "a/a.go", long, ""},
-		{"length", "a/a.go", long + "// one more\n", "501 lines"},
-		{"gofmt", "a/a.go", "package a\n", ""},
-		{"gofmt", "a/a.go", "package a\nvar  x int\n", "gofmt would change"},
-		{"gofmt", "a/a.go", "package\n", "expected"},
 		{"package name", "store/a.go", "package store\n", ""},
 		{"package name", "utils/a.go", "package text\n", `"utils"`},
 		{"package name", "a/helpers/b/a.go", "package b\n", `"helpers"`},

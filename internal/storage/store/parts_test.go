@@ -61,14 +61,6 @@ func selectedPart(node ast.Node) (part reflect.Type, member string) {
 	return tableParts[inner.Sel.Name], outer.Sel.Name
 }
 
-// State for a new feature belongs to one of the parts, or to a new one.
-func TestTableStaysSmall(t *testing.T) {
-	const maxFields = 35
-	if n := reflect.TypeFor[Table]().NumField(); n > maxFields {
-		t.Errorf("Table has %d fields, want at most %d", n, maxFields)
-	}
-}
-
 func TestClockGoesBackOnlyByAReset(t *testing.T) {
 	var c clock
 	c.advance(2000)

@@ -124,8 +124,7 @@ func busyPause() time.Duration {
 
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

@@ -162,7 +162,7 @@ func TestAllContinuesAtNextLeader(t *testing.T) {
 }
 
 func TestRenewalAcrossFailover(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
 	mutex := openClient(t, cluster.List()).Mutex("m")

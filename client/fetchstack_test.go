@@ -203,7 +203,7 @@ func TestFetchThroughRandomStacks(t *testing.T) {
 }
 
 func TestClientChecksCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/clients/recache/trace.go", "client/fetchplain.go"
 	testutil.CatchMutants(t, "..", append([]testutil.Mutant{

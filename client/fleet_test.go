@@ -132,7 +132,7 @@ func TestFleet(t *testing.T) {
 // The fleet's Timeout is an hour, so an operation that waited for the dead server would fail with ctx.
 func TestFleetDeadServer(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*longWait)
+	ctx, cancel := context.WithTimeout(t.Context(), longWait)
 	defer cancel()
 	live, dead := startFleetServer(t, "127.0.0.1:0", nil), testutil.ReserveAddr(t)
 	f, hook := openFleet(t, dead, live.MemcacheAddr())

@@ -46,7 +46,7 @@ func TestLockOutlivesRestart(t *testing.T) {
 
 // TestLostWithServer: a holder learns that its lease is over from a server that is dead.
 func TestLostWithServer(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	server := dbtest.StartServer(t)
 	m := openClient(t, server.Addr).Mutex("a")
 	m.TTL = 200 * time.Millisecond

@@ -20,7 +20,7 @@ import (
 // writes without its fence overwrites, which shows that the test bites; with its fence it
 // is refused.
 func TestPausedHolder(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	server := openServer(t)
 	holder := holderRole.Start(t, server.MemcacheAddr())
 	holder.Expect(t, "holding <nil>")
@@ -47,7 +47,7 @@ func TestPausedHolder(t *testing.T) {
 // over, nor from leaving; and when it goes on, what it then grants to those who have left
 // is given back, not held for an hour.
 func TestSilentServer(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	server := dbtest.StartServer(t)
 	// With one connection the server sees the requests in their order.
 	db := dbtest.Connect(t, client.Config{Addr: server.Addr, Timeout: longWait, Conns: 1})
@@ -71,7 +71,7 @@ func TestSilentServer(t *testing.T) {
 // TestSilentServerQueue is the same for one who waits in the queue already, and whose turn
 // comes when it has gone.
 func TestSilentServerQueue(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	server := dbtest.StartServer(t)
 	db := openClient(t, server.Addr)
 	m := db.Mutex("long")

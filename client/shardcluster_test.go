@@ -9,7 +9,7 @@ import (
 
 // TestShardedCluster checks that no call fails or is repeated while leaders and owners change.
 func TestShardedCluster(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

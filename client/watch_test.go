@@ -29,7 +29,7 @@ type watching struct {
 // startWatch returns when the watch has reported its starting position.
 func startWatch(t *testing.T, cl *client.Client, prefix string, options ...client.WatchOption) *watching {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*longWait)
+	ctx, cancel := context.WithTimeout(t.Context(), longWait)
 	pull, stop := iter.Pull2(cl.Watch(ctx, prefix, options...))
 	t.Cleanup(func() { cancel(); stop() })
 	first, err, _ := pull()

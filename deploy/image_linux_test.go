@@ -73,7 +73,7 @@ func (im *image) command(t *testing.T, env []string, args ...string) *exec.Cmd {
 	if len(args) == 0 {
 		args = im.cmd
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*testutil.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, im.entrypoint[0], slices.Concat(im.entrypoint[1:], args)...)
 	cmd.Env, cmd.Dir = slices.Concat(im.env, env), "/"

@@ -127,7 +127,7 @@ func runTeller(c tellerConfig) error {
 // TestFourProcessesMoveMoney kills one of four processes. Every View of every process has the
 // right total, and each transfer of the others takes effect once.
 func TestFourProcessesMoveMoney(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	addr := openDB(t, weensydb.Config{}).MemcacheAddr()
 	r := newRegion(t, openClient(t, client.Config{Addr: addr}), accounts*PageSize)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/client"
@@ -135,7 +136,7 @@ func TestLoadWaitsForBroadcasts(t *testing.T) {
 		}
 		return nil
 	}
-	short, cancel := context.WithTimeout(ctx, testutil.Timeout/1000)
+	short, cancel := context.WithTimeout(ctx, 30*time.Millisecond)
 	defer cancel()
 	wantError(t, "before the broadcast", r.View(short, both), context.DeadlineExceeded)
 	release()

@@ -187,8 +187,7 @@ func TestCopiesOfAnotherDatabaseAreDropped(t *testing.T) {
 
 // TestRestartsAreFew scans and samples a region that has no copies yet.
 func TestRestartsAreFew(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	db, pages := openDB(t, weensydb.Config{}), 4*maxViewFaults
 	must(t, Create(t.Context(), db, name, pages*PageSize))

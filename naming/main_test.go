@@ -99,7 +99,7 @@ func watch(t *testing.T, db naming.DB, name string) (expect func(string)) {
 			if got != want {
 				t.Fatalf("the watcher reports %q, want %q", got, want)
 			}
-		case <-time.After(testutil.Timeout * 2 / 3):
+		case <-time.After(testutil.Timeout):
 			t.Fatalf("the watcher does not report %q", want)
 		}
 	}

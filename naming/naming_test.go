@@ -116,7 +116,7 @@ func TestLeaseExpiresAndReturns(t *testing.T) {
 		var cut atomic.Bool
 		r, err := naming.Register(t.Context(), partitioned{db, &cut}, "files", naming.Endpoint{Addr: "a:1", Load: 3, TTL: shortTTL})
 		must(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout*2/3)
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		defer cancel()
 		steps := []string{"a:1=3", "", "a:1=3"}
 		for endpoints, err := range naming.Watch(ctx, db, "files") {

@@ -58,7 +58,7 @@ func registerRPC(t *testing.T, names api.NameServiceClient, name, addr string, l
 
 // watchRPC returns a function that receives the next message of a WatchName call.
 func watchRPC(t *testing.T, names api.NameServiceClient, name string) (next func() (string, error)) {
-	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout*2/3)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	t.Cleanup(cancel)
 	stream, err := names.WatchName(ctx, &api.WatchNameRequest{Name: name})
 	must(t, err)

@@ -18,7 +18,7 @@ var electedAlgorithms = []peer.Algorithm{peer.Coordinator, peer.TokenRing, peer.
 // TestKilledUnderEachAlgorithm: five processes increment a file, and one is killed while it holds
 // the lock. Peer 5 is also the coordinator or the leader. Every survivor enters after the kill.
 func TestKilledUnderEachAlgorithm(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const each = 10
 	for _, c := range []struct {

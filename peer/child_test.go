@@ -164,7 +164,7 @@ func TestProcesses(t *testing.T) {
 
 // TestProcessesCatches: without the lock updates are lost.
 func TestProcessesCatches(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	all := jobs(t, "unix", 5, 100)
 	for i := range all {
 		all[i].Unlocked = true
@@ -177,7 +177,7 @@ func TestProcessesCatches(t *testing.T) {
 // TestKilled: five count together, and one is killed while it has the lock. The others go on
 // without it.
 func TestKilled(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, network := range []string{"tcp", "udp", "unix"} {
 		t.Run(network, func(t *testing.T) {

@@ -148,7 +148,7 @@ func TestChoose(t *testing.T) {
 
 // TestRun measures every row briefly, with Debian's peers, one that is missing and one that exits.
 func TestRun(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.NeedTools(t, "memcached", "redis-server", "etcd")
 	if runtime.NumCPU() < 2 {
 		testutil.Lacks(t, "two CPUs")

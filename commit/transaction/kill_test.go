@@ -25,7 +25,7 @@ var errHalf = errors.New("half of a transfer has happened")
 // TestKill transfers between two servers. The coordinator is killed at each step, and so is the
 // one that takes its place. When the third is ready, nothing is half done, and nothing prepared.
 func TestKill(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel() // it waits for disks most of the time
 	killed, moved, err := killEverywhere(t, false)
 	if err != nil {
@@ -40,8 +40,7 @@ func TestKill(t *testing.T) {
 // TestKillCatches has a coordinator that tells one server to commit before the other has
 // prepared.
 func TestKillCatches(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	killed, _, err := killEverywhere(t, true)
 	if !errors.Is(err, errHalf) {
@@ -90,8 +89,7 @@ func audit(t *testing.T, order errand, a, b *server) error {
 
 // TestKillBusy kills a coordinator of many transfers at a time, at any moment.
 func TestKillBusy(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	a, b := startServer(t, total), startServer(t, 0)
 	order := errand{Dir: t.TempDir(), Servers: []string{a.process.Addr, b.process.Addr}}

@@ -178,7 +178,7 @@ func TestUnknownOutcome(t *testing.T) {
 // TestStorm has many transfers at a time, and resources that fail before and after they
 // have done what they were asked.
 func TestStorm(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	a, b := newAccount(1000), newAccount(1000)
 	for _, x := range []*account{a, b} {
 		x.failWith(func(call string, done bool) error {

@@ -61,7 +61,7 @@ func TestOrder(t *testing.T) {
 // TestCrossing transfers between two databases in both directions at a time. If the branches
 // did not prepare in one order, two transfers would soon hold what the other wants.
 func TestCrossing(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	a, b := openDatabase(t, 100), openDatabase(t, 100)
 	m := open(t, sim.NewDisk(1), transaction.On(a), transaction.On(b))
 	var wg sync.WaitGroup

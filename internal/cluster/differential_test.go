@@ -73,7 +73,7 @@ func wantSameReplies(t *testing.T, what, got, want string) {
 }
 
 func TestRandomPipelinesGetTheRepliesOfASingleNode(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	t.Run("EventLoops", func(t *testing.T) { // they serve only real sockets
 		t.Parallel()

@@ -75,7 +75,7 @@ func TestDisplaysOfAnOutage(t *testing.T) {
 }
 
 func TestGrowthRaisesNoAlarm(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		observer := c.Start(3).Follower()
 		c.EnableShards()

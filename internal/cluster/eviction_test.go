@@ -76,7 +76,7 @@ func TestOnlyTheLoggedPolicyEvicts(t *testing.T) {
 }
 
 func TestSmallMemberCausesNoMassEviction(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulateSmall(t, weensydb.EvictAny, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.Add()
 		leader.Config.Memory = 32 << 20
@@ -126,7 +126,7 @@ func TestRecoveryKeepsTheEvictionPolicy(t *testing.T) {
 }
 
 func TestEvictingShardsGetSlotsByMemory(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulateSmall(t, "", func(t *testing.T, c *clustertest.Cluster) {
 		first := c.StartSharded(1, 1).Leader()
 		check(t, first.Admin().SetEviction(t.Context(), store.EvictExpiring))

@@ -43,7 +43,7 @@ func TestBackupWhenAllDisksAreFull(t *testing.T) {
 }
 
 func TestFullCoordinatorBlocksNoShard(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 0 // a small segment cannot hold the writes that are in progress when the disk fills
 		c.StartSharded(2, 3)

@@ -157,7 +157,7 @@ func TestFailedReadOfTheHistoryIsAStop(t *testing.T) {
 }
 
 func TestHistoryCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a failed disk is a gap", Test: "TestFailedReadOfTheHistoryIsAStop", File: "history.go",
 		Old: "n.storage.Err() != nil", New: "n.storage.Err() != nil && !active",

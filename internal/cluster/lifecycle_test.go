@@ -253,7 +253,7 @@ func copyBeside(c *clustertest.Cluster, original *clustertest.Member) *clusterte
 }
 
 func TestMistakesHarmNobody(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(3)
 		cl := dial(t, c.MemcacheAddrs())

@@ -78,7 +78,7 @@ func TestJoiningNodeKeepsTheLimit(t *testing.T) {
 }
 
 func TestMemoryMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a member restarts with the lower default", Test: "TestMemoryRisesForTheData", File: "memory.go",
 		Old: "if c.MaxMemory <= c.Memory {", New: "if active || c.MaxMemory <= c.Memory {",

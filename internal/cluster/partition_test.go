@@ -127,7 +127,7 @@ func TestHealthInAPartition(t *testing.T) {
 }
 
 func TestLargeTransactionOnSlowNetwork(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		const items, size, followers = 8, 1_000_000, 2
 		c.Adjust = func(config *weensydb.Config) { config.Memory = 256 << 20 }

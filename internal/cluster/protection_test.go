@@ -110,7 +110,7 @@ func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
 }
 
 func TestMembershipMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "unprotected-leader", Test: "TestNodeWithoutUsersStops", File: "replica/table.go",
 			Old: "!r.stopIfUnprotected()", New: "active || !r.stopIfUnprotected()"},

@@ -134,7 +134,7 @@ func wantRecount(t *testing.T, c *clustertest.Cluster, file string) {
 }
 
 func TestQuotaCountersMatchARecount(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 		file := quotaFiles[0]

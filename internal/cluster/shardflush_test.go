@@ -101,7 +101,7 @@ func awaitFlushEnded(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestDelayedFlushKeepsLaterWrites(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, disturb := range map[string]func(t *testing.T, c *clustertest.Cluster) (end func()){
 		"healthy": func(*testing.T, *clustertest.Cluster) func() { return func() {} },

@@ -99,7 +99,7 @@ func TestUnavailableShard(t *testing.T) {
 }
 
 func TestFullClusterGrowsAndShrinks(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Adjust = func(c *weensydb.Config) { c.Memory = 16 << 20 }
 		c.StartSharded(1, 1)

@@ -16,7 +16,7 @@ import (
 
 // Each of these works in a single Table, and must not repeat without end or fail across shards.
 func TestShardsAtTheirLimits(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Adjust = func(c *weensydb.Config) { c.Memory = 32 << 20 }
 		c.StartSharded(2, 1)

@@ -34,7 +34,7 @@ func TestListingsSeeCommittedPreparedTransactions(t *testing.T) {
 }
 
 func TestShardListingMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a page ignores prepared transactions", Test: "TestListingsSeeCommittedPreparedTransactions",
 		File: "query.go", Old: "b.Table().Prepared(); len(open) > 0", New: "b.Table().Prepared(); len(open) > 0 && !active",

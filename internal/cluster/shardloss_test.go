@@ -58,7 +58,7 @@ func wantOutage(t *testing.T, m *clustertest.Member, key string) {
 }
 
 func TestRecoveredCoordinatorFindsAnAddedShard(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, start := range map[string]func(t *testing.T, c *clustertest.Cluster, first, second *clustertest.Member, key string){
 		"by its calls": func(_ *testing.T, _ *clustertest.Cluster, first, _ *clustertest.Member, _ string) { first.Start() },
@@ -115,7 +115,7 @@ func TestForgottenShardKeepsItsData(t *testing.T) {
 }
 
 func TestRecoveredCoordinatorYieldsToALivingOne(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 1)
 		first, copied, keys := c.Members[0], c.Add(), keyPerShard(c, "k")
@@ -221,7 +221,7 @@ func TestRecoveredCoordinatorGivesUpARemovedShard(t *testing.T) {
 }
 
 func TestFirstShardLosesAllDisks(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		ctx := t.Context()
 		f := newFleet(t, c, 3)
@@ -359,7 +359,7 @@ func TestRecoveryPassesEarlierGaps(t *testing.T) {
 }
 
 func TestRecoveriesAtOnceShareAGap(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		first := c.StartSharded(4, 1).Leader()
 		for _, m := range c.Members[1:] {

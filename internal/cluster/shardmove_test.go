@@ -24,7 +24,7 @@ func stopAll(members []*clustertest.Member) {
 }
 
 func TestMovedShardMeetsThroughAnyNode(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(3, 3)
 		f, shards := &fleet{Cluster: c, t: t}, slices.Collect(slices.Chunk(slices.Clone(c.Members), 3))
@@ -72,7 +72,7 @@ func TestMovedShardMeetsThroughAnyNode(t *testing.T) {
 
 // All pods of the Helm chart get new names at once if their namespace changes, and know only those of shard 0.
 func TestAllShardsMoveAtOnce(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		const shards = 4 // their nodes exceed the referrals of one answer
 		c.StartSharded(shards, 3)

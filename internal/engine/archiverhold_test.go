@@ -181,7 +181,7 @@ func TestHoldFollowsRepeatedReadOfShard(t *testing.T) {
 }
 
 func TestArchiverHoldCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the hold follows the latest read", Test: "TestHoldTellsReadersApart", File: "archiverhold.go",
 		Old: "p.position < need.After", New: "active || p.position < need.After",

@@ -158,8 +158,7 @@ func (c *testCache) wantHits(first, end, size, want int) {
 }
 
 func TestWarmRestartWithOtherLimits(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	c := newTestCache(t)
 	c.config.Memory = 64 << 20
@@ -193,8 +192,7 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 }
 
 func TestWarmRestartWithManyItems(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	c := newTestCache(t).start()
 	c.fill(0, 120_000, 1) // every index has several pages

@@ -194,8 +194,7 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 
 // The run ends before the first periodic check.
 func TestStopAfterALossBoundsTheLog(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	runShrinking(t, "flush", minMemory, func(db *shrinkingDB) {
 		megabyte := func() { db.each(10, store.Request{Op: store.Set, Value: make([]byte, 100_000)}) }
 		megabyte()
@@ -211,8 +210,7 @@ func TestStopAfterALossBoundsTheLog(t *testing.T) {
 }
 
 func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const count, size, ttl = 82, 1 << 20, time.Minute
 	runShrinking(t, "after a kill", 256<<20, func(db *shrinkingDB) {
 		db.each(count, store.Request{Op: store.Set, Value: make([]byte, size-200), Expiry: time.Now().Add(ttl).UnixMilli()})
@@ -281,8 +279,7 @@ func TestShortRunsDoNotExcuseAnEndlessLog(t *testing.T) {
 // With its old memory limit, a server may leave mostSmallLog of writes and the log of the deletes. That
 // would make this test slow, so it only pretends to have recovered so much.
 func TestLowerLimitExcusesTheLogOfDeletes(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const count = 8200
 	for name, size := range map[string]int{"the peak fits": 1, "the peak overflows": 10_000} {
 		runShrinking(t, name, 256<<20, func(db *shrinkingDB) {

@@ -170,8 +170,7 @@ func randomFaults(seed uint64) diskFault {
 }
 
 func TestCacheModel(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	testutil.Heavy(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, kind := range []struct {
 		name    string

@@ -33,7 +33,7 @@ func TestExploreTextbook(t *testing.T) {
 		{"bully/recovery", sim.Bounds{Crashes: 1, Timeouts: 6}, ""},
 		{"bully/partition", sim.Bounds{Timeouts: 4}, oneLeader},
 	} {
-		if testutil.Plain() && c.bounds.Timeouts > 4 {
+		if !testutil.Full() && c.bounds.Timeouts > 4 {
 			continue
 		}
 		wantExplored(t, scenarioNamed(t, c.name), c.bounds, c.violates)

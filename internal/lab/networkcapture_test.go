@@ -103,7 +103,7 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
 	testutil.SoakOnly(t)
 	t.Parallel()
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	s := scenarioNamed(t, "network/set-and-get").World
 	w := sim.NewWorld(s)
 	for i := range uint64(testutil.Size(1, 6, 100)) {
@@ -143,7 +143,7 @@ func TestCaptures(t *testing.T) {
 // TestWiresharkCatchesCorruption wants tshark to reject as many frames as the server does.
 func TestWiresharkCatchesCorruption(t *testing.T) {
 	t.Parallel()
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	run, _ := lesson(t, scenarioNamed(t, "network/checksum"))
 	dropped := 0
 	for _, e := range run.Events {

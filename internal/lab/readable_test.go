@@ -43,7 +43,7 @@ func textOf(t *testing.T, run trace.Trace) string {
 
 // The text has every label, body and state field that the page has.
 func TestTracesShowNoInternals(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	checked := map[string]bool{}
 	each(t, func(t *testing.T, s *Scenario) {
@@ -113,7 +113,7 @@ func checkHidden(run trace.Trace) error {
 }
 
 func TestHidingKeepsWhatMatters(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)

@@ -66,7 +66,7 @@ func TestSlowLeaderStays(t *testing.T) {
 }
 
 func TestSlownessMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, "../..", []testutil.Mutant{
 		{Name: "a slow leader stays", Test: "TestSlowLeaderHandsOver", File: "internal/cluster/replica/transfer.go",

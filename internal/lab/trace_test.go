@@ -45,7 +45,7 @@ func TestTraces(t *testing.T) {
 
 // TestFormats writes every lesson in every format.
 func TestFormats(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)

@@ -155,7 +155,7 @@ func TestLaterReadInAConvoyDelaysNoReply(t *testing.T) {
 }
 
 func TestConvoyMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "convoy-ignores-obstacles", Test: "TestConvoyPassesNoOtherWrite", File: "convoy.go",
 			Old: "c.order.obstacleLocked(batches[i]) != nil", New: "!active && c.order.obstacleLocked(batches[i]) != nil"},

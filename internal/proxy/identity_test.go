@@ -224,7 +224,7 @@ func TestServerWithoutIdentityIsKnownByItsAddress(t *testing.T) {
 }
 
 func TestIdentityMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const identity = "../clients/handshake/identity.go"
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "any-database-is-admitted", Test: "TestBalancerDoesNotMixDatabases", File: identity,

@@ -64,7 +64,7 @@ func TestDataThatResemblesALoginIsStored(t *testing.T) {
 }
 
 func TestLoginMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "old-server-gets-writes", Test: "TestOldServerGetsNoWrites", File: "lease.go",
 			Old: `case f.refusal == "", f.refusal`, New: `case active, f.refusal == "", f.refusal`},

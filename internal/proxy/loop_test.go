@@ -50,7 +50,7 @@ func TestChainIsNoLoop(t *testing.T) {
 }
 
 func TestLoopMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "every-proxy-is-a-loop", Test: "TestChainIsNoLoop", File: "loop.go",
 			Old: "if strings.Contains(path, t.name) {", New: `if active && path != "" || strings.Contains(path, t.name) {`},

@@ -180,7 +180,7 @@ func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
 }
 
 func TestStampMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "write-passes-a-read", Test: "TestLostRepliesChangeNothing", File: "stamps.go",
 			Old: "q.writes() && (readAll", New: "!active && q.writes() && (readAll"},

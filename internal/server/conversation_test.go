@@ -60,7 +60,7 @@ func converse(t *testing.T, glob string) {
 				}
 			}
 		})
-		if !*update && (i%4 == 0 || !testutil.Plain()) {
+		if !*update && (i%4 == 0 || testutil.Full()) {
 			t.Run(name+"/bytewise", func(t *testing.T) { hold(t, c, bytewise) })
 		}
 	}

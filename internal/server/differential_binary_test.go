@@ -256,8 +256,7 @@ var binaryDifferences = []struct {
 
 // TestDifferentialBinaryHeaders compares each opcode with valid and invalid lengths.
 func TestDifferentialBinaryHeaders(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	ours, theirs := binarySides(t)
 	met := map[string]bool{}

@@ -10,13 +10,11 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 )
 
-// With lockcheck, a request that visits every bucket takes a stack trace for each.
-var longWait = map[bool]time.Duration{false: testutil.Timeout, true: 4 * testutil.Timeout}[lockcheck.Enabled]
+const longWait = testutil.Timeout
 
 func newSeed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seed) }
 

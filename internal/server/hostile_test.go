@@ -237,7 +237,7 @@ type ordeal struct {
 // lets the healthy one go on for a while. Then all leave.
 func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 	t.Helper()
-	defer watchdog(2 * longWait)()
+	defer watchdog(longWait)()
 	c := dial(t, db.MemcacheAddr())
 	for _, key := range bigKeys() {
 		c.ask(t, fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, bigSize, strings.Repeat("b", bigSize)), "STORED\r\n")
@@ -280,7 +280,7 @@ func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 }
 
 func TestNobodyBlocksAnybody(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	n := testutil.Size(20, 50, 100)
 	n = crowdSize(t, n, len(hostilities))
 	db := openAtRest(t, func(c *weensydb.Config) { c.Memory = hostileMemory })
@@ -300,7 +300,7 @@ func TestPipelinesYield(t *testing.T) {
 		strings.Repeat(strings.Repeat(" ", 250)+"\r\n", 100),
 		strings.Repeat("delete "+strings.Repeat("k", 250)+" noreply\r\n", 100))}}
 	db := openAtRest(t, func(*weensydb.Config) {})
-	defer watchdog(2 * longWait)()
+	defer watchdog(longWait)()
 	before := holds()
 	crowd := gather(t, 8, kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
 	crowd.begun.Wait()
@@ -317,8 +317,7 @@ func TestPipelinesYield(t *testing.T) {
 // TestBoundedMemoryIsNoticed: where memory is as good as unbounded, those who
 // are after it take more than they are allowed above.
 func TestBoundedMemoryIsNoticed(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const n = 60
 	if crowdSize(t, n, len(hostilities)) < n {
 		t.Skip("too few descriptors for a crowd that matters")

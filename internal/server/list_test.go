@@ -26,7 +26,7 @@ func (l holdingLog) Prepared() ([]store.Holding, uint64) {
 // TestListIsCounted: a list that a client does not take costs the budget of the buffers as much as
 // it is memory, until it has gone, even if it exceeds the budget.
 func TestListIsCounted(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, c := range []struct{ keys, taken int }{{1000, 1 << 30}, {1000, 0}, {10_000, 0}, {10_000, 1 << 30}} {
 		s := newTestSession(holdingLog{newSlowLog(), c.keys})
 		s.Received(copy(s.Room(), "prepared\r\n"))

@@ -188,7 +188,7 @@ func TestLoginDeadline(t *testing.T) {
 // memory, and other clients are served. It runs alone: beside the busy goroutines of another test,
 // two hashes and their pauses can outlast the login timeout.
 func TestLoginStorm(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	file := authtest.File(t, testUsers...)
 	slow := auth.Entry{Name: "slow", Hash: auth.NewHash([]byte("secret"), auth.DefaultCost), Grant: auth.Grant{Rights: auth.Read}}
 	text, _ := os.ReadFile(file)

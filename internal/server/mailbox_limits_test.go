@@ -98,7 +98,7 @@ func TestMailboxOfSilent(t *testing.T) {
 // TestAwaitedMessageNeedsNoRoom: who has waited with recv gets the message although others have all
 // buffers by then. It has left its mailbox, and a refusal would lose it.
 func TestAwaitedMessageNeedsNoRoom(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const size = 600_000
 	var elapsed atomic.Int64
 	db := openWith(t, func(c *weensydb.Config) {

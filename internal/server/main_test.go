@@ -79,7 +79,7 @@ func TestPortableDriver(t *testing.T) {
 		"Refusal":          TestMutedSessionExecutesLaterWrites,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
-		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
+		if testutil.Full() || slices.Contains(inPlainRun, name) {
 			t.Run(name, test)
 		}
 	}
@@ -87,8 +87,7 @@ func TestPortableDriver(t *testing.T) {
 
 // TestLateBackend repeats tests through a backend that answers every call later, from another goroutine.
 func TestLateBackend(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	open = late.Open
 	t.Cleanup(func() { open = weensydb.Open }) // after the parallel subtests
 	for name, test := range map[string]func(*testing.T){

@@ -33,8 +33,7 @@ func TestPurge(t *testing.T) {
 
 // TestPurgeFullMemory lists and purges locks and messages that have filled the memory.
 func TestPurgeFullMemory(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	db := openWithUsers(t, func(c *weensydb.Config) { c.Memory, c.Durability = 16<<20, weensydb.DurabilityAlways })
 	c, admin := db.as(t, "root"), db.as(t, "admin")
 	pad := strings.Repeat("x", 240)

@@ -55,7 +55,7 @@ func TestReloadAppliesToOpenConnections(t *testing.T) {
 // TestReloadEndsTheWaitOfABlockedClient revokes a waiter whose earlier replies do not fit in its
 // socket. At which reply that happens depends on the system, so there are many clients.
 func TestReloadEndsTheWaitOfABlockedClient(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	db := openWithUsers(t, nil)
 	root := db.as(t, "root")

@@ -14,8 +14,7 @@ import (
 // TestIdleKeepsNothing: a connection that idles does not keep alive what its last request
 // was about, which nobody counts any more.
 func TestIdleKeepsNothing(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const size, clients = 900_000, 12
 	value := strings.Repeat("x", size)
 	set := fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, value)
@@ -31,7 +30,7 @@ func TestIdleKeepsNothing(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if test.name != "transaction" && test.name != "message" {
-				testutil.SkipInPlainRun(t)
+				testutil.SoakOnly(t)
 			}
 			db := openWith(t, func(c *weensydb.Config) {
 				c.Memory = 256 << 20

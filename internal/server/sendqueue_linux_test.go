@@ -60,8 +60,7 @@ func longestSendQueue(t *testing.T, port int) (longest int) {
 
 // A client may send a long pipeline before it reads the first reply.
 func TestWriteAllThenRead(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", 100) + strings.Repeat(setOf("pad", 100_000), 100)
 	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), 100) + strings.Repeat("STORED\r\n", 100)
 	overTCPAndTLS(t, time.Hour, func(t *testing.T, _ *conn, connect func() *conn) {
@@ -78,7 +77,7 @@ func TestWriteAllThenRead(t *testing.T) {
 }
 
 func TestStalledPipelinesAreReset(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	if testing.Short() {
 		t.Skip("waits for the grace period of ten seconds")
 	}

@@ -93,8 +93,7 @@ func largeRoundTrips(t testing.TB, c *conn) {
 // Beside stalled clients of any sort, a healthy one completes every large request, and buffer
 // memory stays bounded.
 func TestStalledClients(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	n := *stalledClients
 	if testing.Short() {
 		n = 16

@@ -110,8 +110,7 @@ func TestTLSRecordBoundaries(t *testing.T) {
 
 // TestTLSEndsWithinARecord sends part of a record and the end of input at almost the same time.
 func TestTLSEndsWithinARecord(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
 	for range 50 {
@@ -180,8 +179,7 @@ func (h *heldWrites) Write(b []byte) (int, error) {
 // TestTLSBackPressure reads only when the server can write no more, so that it has to keep
 // encrypted output and resume.
 func TestTLSBackPressure(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
 	watcher := db.dial(t, db.MemcacheAddr())

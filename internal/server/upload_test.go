@@ -13,7 +13,7 @@ import (
 // too many have stalled, some are refused, their bodies swallowed, and small
 // requests go on as ever.
 func TestUploadsAreCharged(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const size = 1_000_000
 	db := openWith(t, func(c *weensydb.Config) { c.Memory = 16 << 20 })
 	small := dial(t, db.MemcacheAddr())

@@ -15,7 +15,7 @@ func Sequential(t testing.TB) {
 	}
 }
 
-// Heavy declares that a test has too much volume for the steps race and lockcheck of .ci/run. Under the race detector
+// Heavy declares that a test has too much volume for the step race of .ci/run. Under the race detector
 // or the lock order checks, it runs only if Full.
 func Heavy(t testing.TB) {
 	t.Helper()
@@ -24,8 +24,8 @@ func Heavy(t testing.TB) {
 	}
 }
 
-// SoakOnly declares that a test takes too long for .ci/run. It runs only if Full. A faster test must cover the same
-// feature.
+// SoakOnly declares that a test takes too long for go test ./... and .ci/run. It runs only if Full. A faster test must
+// cover the same feature.
 func SoakOnly(t testing.TB) {
 	t.Helper()
 	if !Full() {

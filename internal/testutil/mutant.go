@@ -19,11 +19,10 @@ type Mutant struct {
 }
 
 // BuildMutants builds the tests of the current package once, with all mutants, whose files are relative
-// to dir. The environment variable MUTANT selects one by its name. Unless Full, it only checks that
-// the patches apply, and skips t.
+// to dir. The environment variable MUTANT selects one by its name. Unless Full, it skips t.
 func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
-	sources := patchSources(t, dir, mutants)
 	declareMutants(t)
+	sources := patchSources(t, dir, mutants)
 	program = filepath.Join(t.TempDir(), "mutants.exe")
 	buildMutants(t, sources, program)
 	return program

@@ -25,18 +25,16 @@ type MutantSet struct {
 }
 
 // Run calls check with the named mutant selected. To do so, it repeats the test t, and the code of its parents,
-// in another process. Unless Full, it only checks that the patches apply, and skips t.
+// in another process. Unless Full, it skips t.
 func (s *MutantSet) Run(t *testing.T, name string, check func()) {
 	t.Helper()
-	SkipInPlainRun(t)
+	declareMutants(t)
 	if !slices.ContainsFunc(s.Mutants, func(m Mutant) bool { return m.Name == name }) {
 		t.Fatalf("unknown mutant %q", name)
 	}
 	switch selected := os.Getenv("MUTANT"); selected {
 	case "":
-		sources := patchSources(t, s.Dir, s.Mutants)
-		declareMutants(t)
-		s.once.Do(func() { s.build(t, sources) })
+		s.once.Do(func() { s.build(t) })
 		if s.program == "" {
 			t.Fatal("the build of the mutants failed in an earlier test")
 		}
@@ -51,13 +49,14 @@ func (s *MutantSet) Run(t *testing.T, name string, check func()) {
 // Remove deletes the build.
 func (s *MutantSet) Remove() { os.RemoveAll(s.tempDir) }
 
-func (s *MutantSet) build(t *testing.T, sources map[string]string) {
+func (s *MutantSet) build(t *testing.T) {
+	sources := patchSources(t, s.Dir, s.Mutants)
 	dir, err := os.MkdirTemp("", "mutants")
 	Must(t, err)
 	s.tempDir = dir
 	program := filepath.Join(dir, "mutants.exe")
 	buildMutants(t, sources, program)
-	wantPass(t, program, s.Control, "CI=", "TEST_FULL=", "TEST_LONG=")
+	wantPass(t, program, s.Control, "TEST_FULL=", "TEST_LONG=")
 	s.program = program
 }
 

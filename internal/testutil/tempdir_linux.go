@@ -10,13 +10,13 @@ import (
 
 // TempDirsInMemory moves the temporary directories of a plain go test to /dev/shm, unless that is too small
 // or TMPDIR is set. It is for a TestMain whose tests create many databases, each of which first writes and
-// syncs megabytes of empty log. CI runs the same tests on a disk, and benchmarks always use one.
+// syncs megabytes of empty log. The soak runs the same tests on a disk, and benchmarks always use one.
 func TempDirsInMemory() {
 	const dir, needed = "/dev/shm", 2 << 30
 	benchmarks := slices.ContainsFunc(os.Args, func(arg string) bool { // the flags are not parsed yet
 		return strings.HasPrefix(arg, "-test.bench")
 	})
-	if !Plain() || benchmarks || os.Getenv("TMPDIR") != "" {
+	if Full() || benchmarks || os.Getenv("TMPDIR") != "" {
 		return
 	}
 	var fs unix.Statfs_t

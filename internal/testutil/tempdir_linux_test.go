@@ -5,17 +5,16 @@ import (
 	"testing"
 )
 
-// In memory, CI would not test the disk, and a benchmark would not measure fsync.
+// In memory, the soak would not test the disk, and a benchmark would not measure fsync.
 func TestTempDirsStayOnDisk(t *testing.T) {
 	defer func(args []string) { os.Args = args }(os.Args)
-	for _, c := range []struct{ ci, tempDir, flag string }{
-		{ci: "true"},
+	for _, c := range []struct{ full, tempDir, flag string }{
+		{full: "1"},
 		{tempDir: "/chosen"},
 		{flag: "-test.bench=."},
 	} {
-		t.Setenv("TEST_FULL", "")
+		t.Setenv("TEST_FULL", c.full)
 		t.Setenv("TEST_LONG", "")
-		t.Setenv("CI", c.ci)
 		t.Setenv("TMPDIR", c.tempDir)
 		os.Args = []string{"test", c.flag}
 		TempDirsInMemory()

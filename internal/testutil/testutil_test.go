@@ -20,6 +20,9 @@ type recorder struct {
 func (r *recorder) Fatalf(format string, args ...any) { r.fatal = fmt.Sprintf(format, args...) }
 
 func TestPolling(t *testing.T) {
+	if limit := waitLimit(); limit != Timeout {
+		t.Errorf("the limit in real time is %v", limit)
+	}
 	synctest.Test(t, func(t *testing.T) {
 		r, began := &recorder{TB: t}, time.Now()
 		Eventually(r, "a second", func() bool { return time.Since(began) >= time.Second })
@@ -28,6 +31,9 @@ func TestPolling(t *testing.T) {
 		}
 		if Eventually(r, "nothing", func() bool { return false }); !strings.HasSuffix(r.fatal, "nothing") {
 			t.Errorf("Eventually failed with %q, want the description", r.fatal)
+		}
+		if took := time.Since(began); took > virtualTimeout+2*time.Second {
+			t.Errorf("Eventually waited for %v of virtual time", took)
 		}
 		if Retry(r, func() error { return io.EOF }); !strings.HasSuffix(r.fatal, "EOF") {
 			t.Errorf("Retry failed with %q, want the last error", r.fatal)

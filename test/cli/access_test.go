@@ -82,7 +82,7 @@ const briefBench = "bench --time 10ms --warm 0s --keys 10 -c 2"
 // TestEveryCommandIsSecured runs each command that has --server against a server with mutual TLS
 // and users.
 func TestEveryCommandIsSecured(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	openSecured(t).setenv(t)
 	ran := map[string]bool{

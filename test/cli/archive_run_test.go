@@ -197,7 +197,7 @@ func keepWriting(t *testing.T, server *securedServer) {
 
 // Each base is a new connection.
 func TestArchiverRereadsItsPasswordAndCertificates(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	server := openSecured(t)
 	url := filepath.Join(t.TempDir(), "archive")

@@ -89,7 +89,7 @@ func startSeaweedFS(t *testing.T) {
 }
 
 func TestArchiveInSeaweedFS(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.NeedTools(t, "weed")
 	if !isolate(t) {
 		return

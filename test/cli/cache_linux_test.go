@@ -61,7 +61,7 @@ func (c cacheProcess) reconnect(t *testing.T) *cacheProcess {
 
 func (c *cacheProcess) send(request string) {
 	c.t.Helper()
-	c.conn.SetDeadline(time.Now().Add(2 * clitest.Patience)) // the disk may stall
+	c.conn.SetDeadline(time.Now().Add(clitest.Patience))
 	_, err := io.WriteString(c.conn, request)
 	check(c.t, err)
 }

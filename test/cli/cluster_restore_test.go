@@ -66,7 +66,7 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 
 // TestFullShardsTakeTheirBackup has items so small that their CAS tokens would take a tenth of the memory.
 func TestFullShardsTakeTheirBackup(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	c := clustertest.StartSharded(t, 2, 1, func(config *weensydb.Config) { config.Memory = 16 << 20 })
 	m, file := c.LeaderOf(1), filepath.Join(t.TempDir(), "backup")

@@ -105,7 +105,7 @@ func TestTakeWithHangingWorker(t *testing.T) {
 }
 
 func TestElect(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	addr, dir, seen := "unix:"+filepath.Join(testutil.SocketDir(t), "s"), t.TempDir(), filepath.Join(t.TempDir(), "seen")
 	t.Setenv("WEENSYDB_SERVER", addr)

@@ -38,7 +38,7 @@ func isRunning(pid string) bool {
 
 // TestDemo runs the commands that the demo suggests.
 func TestDemo(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	tmp := t.TempDir()
 	demo, pids := startDemo(t, tmp)
@@ -92,7 +92,7 @@ func TestDemoNodesEndWhenItIsKilled(t *testing.T) {
 }
 
 func TestShardedDemo(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	demo := clitest.StartAs(t, exec.Command("sh", "-c", `TMPDIR=$1 exec "$0" cluster demo --shards 2 >&2`, os.Args[0], t.TempDir()))
 	node := strings.Fields(demo.Expect(`^  1 +2 +\d+ +(?:leader|follower) +(.*)`))

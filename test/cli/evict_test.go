@@ -204,7 +204,7 @@ func TestImportIntoAnExpiringDatabase(t *testing.T) {
 }
 
 func TestRestoreReportsEvictions(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	source, file := dbtest.OpenUnsynced(t, weensydb.Config{Memory: 64 << 20}), filepath.Join(t.TempDir(), "backup")
 	values := map[string][]byte{}

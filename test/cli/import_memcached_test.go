@@ -197,7 +197,7 @@ func TestImportMemcached(t *testing.T) {
 // TestImportMemcachedTimes: what memcached says is left of an item's time is left of
 // it afterwards, within a second.
 func TestImportMemcachedTimes(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	from := clitest.Memcached(t)
 	_, to := clitest.OpenIn(t, t.TempDir())
 	times := []int64{10, 1000, maxRelative, time.Now().Unix() + 2*maxRelative}
@@ -298,7 +298,7 @@ func TestOddMemcacheds(t *testing.T) {
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name == "no memory" {
-				testutil.SkipInPlainRun(t)
+				testutil.SoakOnly(t)
 			}
 			_, to := clitest.OpenIn(t, t.TempDir())
 			from := twoScripts(t, append([]string{version, stats}, c.list...), append([]string{version}, c.items...))

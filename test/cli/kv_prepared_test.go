@@ -40,7 +40,7 @@ func TestPreparedCommands(t *testing.T) {
 		{"commit t3 --server " + weensy, "", 1, "", "no prepared transaction of this name"},
 		{"prepared --server " + weensy, "", 0, "", ""},
 	} {
-		if testutil.Plain() && strings.Contains(c.args, "--timeout") && !strings.HasPrefix(c.args, "get") {
+		if !testutil.Full() && strings.Contains(c.args, "--timeout") && !strings.HasPrefix(c.args, "get") {
 			continue
 		}
 		o := clitest.Invoke(t, c.stdin, strings.Split(c.args, " ")...)

@@ -56,7 +56,7 @@ func TestTxn(t *testing.T) {
 }
 
 func TestTxnOutlastsRequestTimeout(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	config := clitest.Small("")
 	config.Cache = true // the command would repeat its transaction for a durable server
 	config.RequestTimeout = 20 * time.Millisecond

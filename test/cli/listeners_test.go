@@ -153,7 +153,7 @@ func TestReadAndDeleteAnyKey(t *testing.T) {
 }
 
 func TestEitherListener(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	for _, name := range []string{"weensy unix", "memcache tcp", "weensy tcp", "memcache unix"} {
 		t.Run(name, func(t *testing.T) {

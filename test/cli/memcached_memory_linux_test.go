@@ -101,7 +101,7 @@ func TestMemcachedStaysWithinItsMemory(t *testing.T) {
 	var running sync.WaitGroup
 	for client := range clients {
 		conn := tls.Client(testutil.Dial(t, secure), ca.Client())
-		conn.SetDeadline(time.Now().Add(4 * clitest.Patience))
+		conn.SetDeadline(time.Now().Add(clitest.Patience))
 		running.Go(func() {
 			defer conn.Close()
 			if err := useLargeValues(conn, client, each); err != nil {

@@ -84,7 +84,7 @@ var proxyMutants = []testutil.Mutant{
 }
 
 func TestBackupTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	mutants := backupMutants
 	if runtime.GOOS == "linux" {

@@ -18,7 +18,7 @@ import (
 // TestPeerElect: the command runs on the highest peer. It moves to a higher one that starts, and
 // back when that one is killed, each time with a larger fencing token.
 func TestPeerElect(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	dir := testutil.SocketDir(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2,3=unix:%[1]s/3", dir))

@@ -64,7 +64,7 @@ func startPeer(t *testing.T, says string, args ...string) (end func() (int, stri
 
 // TestPeerWaits: a peer says for whom it waits, and a signal ends it.
 func TestPeerWaits(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	t.Setenv("WEENSYDB_PEERS", fmt.Sprintf("1=unix:%[1]s/1,2=unix:%[1]s/2", testutil.SocketDir(t)))
 	end := startPeer(t, "peer 2 is not responding", "--id=1", "--no-views", "--", "echo", "never")

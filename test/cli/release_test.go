@@ -23,7 +23,7 @@ func startRelease(t *testing.T, commit string) (weensy, memcache string) {
 }
 
 func TestCommandsRefuseRelease6(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	weensy, memcache := startRelease(t, "6a2167a0")
 	before := clitest.Ask(t, memcache, "position")
 	for _, server := range []string{weensy, memcache} {
@@ -38,7 +38,7 @@ func TestCommandsRefuseRelease6(t *testing.T) {
 }
 
 func TestCommandsAgainstRelease7(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	clitest.NeedShell(t)
 	weensy, memcache := startRelease(t, "11e1b9e5")
 	for _, server := range []string{weensy, memcache} {

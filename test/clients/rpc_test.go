@@ -207,7 +207,7 @@ func TestJavaScript(t *testing.T) {
 			want += strings.ReplaceAll(regexp.QuoteMeta(line), `\.\.\.`, ".+")
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*testutil.Timeout) // it starts Node.js four times
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "npm_config_update_notifier=false")

@@ -45,7 +45,7 @@ func newTwoShards(t *testing.T, key string) (nodes []*node, all string) {
 }
 
 func TestCreateAndLoseDisks(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "key")
 	_, err := transport.CreateKey(key)

@@ -88,7 +88,7 @@ func wantRestoring(t *testing.T, nodes []*node) {
 
 // A restore is killed, and then shard 0 is lost and replaced. Only another restore may open the cluster.
 func TestKilledRestoreLosesFirstShard(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	keyFile := filepath.Join(t.TempDir(), "key")
 	key, err := transport.CreateKey(keyFile)

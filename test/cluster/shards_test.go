@@ -83,7 +83,7 @@ func TestStockClientsSurviveGrowth(t *testing.T) {
 
 // A full cluster gets a second shard, and is filled again.
 func TestResidentMemory(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	b := startTestbed(t, calmTimeout)
 	before := b.nodes[0].fill("first", memory)

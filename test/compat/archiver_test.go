@@ -19,7 +19,7 @@ import (
 // one run, from which both programs restore every write. It is too short for an index, which
 // 0.5.0 cannot read if it has written it of newer headers (see archive.TestIndexWithoutOriginsIsIgnored).
 func TestArchiveContinues(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	released := testutil.BuildRelease(t, version7)
 	t.Parallel()
 	dir, archive, addr := t.TempDir(), filepath.Join(t.TempDir(), "archive"), testutil.ReserveAddr(t)

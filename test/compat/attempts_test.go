@@ -14,7 +14,7 @@ import (
 
 // TestReleaseReadsNotesOnMessages rolls back a server that has yielded and reserved messages, and upgrades it again.
 func TestReleaseReadsNotesOnMessages(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	released, dir := testutil.BuildRelease(t, version8), directoryFromZero(t)
 	t.Parallel()
 	n := startSingle(t, current, dir)

@@ -15,7 +15,7 @@ import (
 // TestCommandsAcrossReleases administers current nodes with the command of 0.7.0, and the reverse. It asks followers,
 // so that nodes forward the calls.
 func TestCommandsAcrossReleases(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	released := testutil.BuildRelease(t, version9)
 	for name, c := range map[string]struct{ command, nodes string }{

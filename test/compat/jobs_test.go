@@ -98,7 +98,7 @@ func wantRefusal(t *testing.T, text, program string, args ...string) {
 
 // release050 returns the program of 0.5.0, and makes the test parallel.
 func release050(t *testing.T) string {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	program := testutil.BuildRelease(t, version7)
 	t.Parallel()
 	return program

@@ -65,7 +65,7 @@ func (s restoreSource) check(t *testing.T, addr string) {
 
 // TestRestoreAcrossReleases restores into a released shard 0 and a current shard, with each command through each node.
 func TestRestoreAcrossReleases(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	source := makeRestoreSource(t)
 	const exceeds = "exceeds its quota of 1MiB"
@@ -99,7 +99,7 @@ func TestRestoreAcrossReleases(t *testing.T) {
 
 // TestCreateWithRestoreAcrossReleases uses the command of 0.7.0 with current nodes, and the reverse.
 func TestCreateWithRestoreAcrossReleases(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	source, released := makeRestoreSource(t), testutil.BuildRelease(t, version9)
 	for name, c := range map[string]struct{ command, nodes string }{

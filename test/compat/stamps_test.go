@@ -24,7 +24,7 @@ import (
 
 // TestLastReleaseAndNotes goes back from a single server with stamped writes.
 func TestLastReleaseAndNotes(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	m := newMixedCluster(t, version9) // It only runs the proxy.
 	released := m.released
 	t.Parallel()
@@ -140,7 +140,7 @@ func (all counters) await(t *testing.T) (failures int64) {
 // TestUpgradeWithProxies follows the order of the changelog, while clients write through two proxies. One of them is
 // never upgraded.
 func TestUpgradeWithProxies(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for name, shards := range map[string][]int{"replicas": {0, 0, 0}, "shards": {0, 1}} {
 		t.Run(name, func(t *testing.T) {
 			if name == "shards" {

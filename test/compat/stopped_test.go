@@ -16,7 +16,7 @@ const tooOld = " runs a release before 0.7.0, which is too old; upgrade all node
 // TestUpgradeWithAllNodesStopped upgrades a cluster of each release before 0.7.0. Those releases and this one
 // refuse each other.
 func TestUpgradeWithAllNodesStopped(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name, commit string

@@ -53,7 +53,7 @@ func dataSums(t *testing.T, dir string) map[string][sha256.Size]byte {
 }
 
 func TestReleasesRefuseShortTouches(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	ordinary, _ := touchFixture(t, false)
 	dir, backup := touchFixture(t, true)
 	before := dataSums(t, dir)

@@ -28,7 +28,7 @@ import (
 // TestUpgrade upgrades a cluster of 0.7.0 node by node, rolls it back, upgrades it again and switches its format,
 // while the Go client of that release uses it. The new nodes run with --lease-reads. It needs SIGTERM, and so Unix.
 func TestUpgrade(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name    string

@@ -94,7 +94,7 @@ var liars = map[string]liar{
 
 // TestCatchesLies: without a crash.
 func TestCatchesLies(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for name, lie := range liars {
 		t.Run(name, func(t *testing.T) {
 			tr := &trial{orders: orders{Dir: newDir(t), Durability: weensydb.DurabilityNone}, rng: newRand(t), lie: lie}

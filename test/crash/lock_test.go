@@ -143,7 +143,7 @@ func (h *lockHistory) newest() (fence uint64) {
 
 // TestCatchesLocks has clients see what no server may do.
 func TestCatchesLocks(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	c, err := start(orders{Dir: newDir(t), Durability: weensydb.DurabilityAlways, Sockets: true})
 	if err != nil {
 		t.Fatal(err)

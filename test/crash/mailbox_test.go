@@ -167,7 +167,7 @@ func (o *office) run(orders orders, kills int, rng *rand.Rand) error {
 			}()
 		}
 	}
-	deadline := time.Now().Add(2 * longWait)
+	deadline := time.Now().Add(longWait)
 	for ; err == nil && !o.done(boss); time.Sleep(time.Millisecond) {
 		if kills > 0 && rng.IntN(20) == 0 {
 			server.Kill()

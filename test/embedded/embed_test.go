@@ -70,8 +70,7 @@ func TestDependenciesCatches(t *testing.T) {
 // TestExampleEmbed builds the example, a module of its own, and counts words with
 // it. A memcached client looks on, and counts, too.
 func TestExampleEmbed(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "embed")
 	if runtime.GOOS == "windows" {

@@ -15,7 +15,7 @@ import (
 )
 
 // longWait is how long a test waits for what must happen.
-const longWait = 30 * time.Second
+const longWait = testutil.Timeout
 
 // openEmbedded opens a database without listeners until the test ends.
 func openEmbedded(t testing.TB, config weensydb.Config) *weensydb.DB {

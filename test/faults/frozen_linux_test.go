@@ -48,7 +48,7 @@ func waitsForDisk(pid int) bool {
 
 // TestFrozenFileSystem gives the server one processor, which a raw system call of the log's writer would keep.
 func TestFrozenFileSystem(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	path := mountImage(t, "ext4", "loop")
 	dir := filepath.Join(path, "data")

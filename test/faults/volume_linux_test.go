@@ -64,7 +64,7 @@ func storeNoise(t *testing.T, s *served, n int) map[string]string {
 // TestFullBtrfs also runs with a file system snapshot, after which no block can be
 // overwritten in place.
 func TestFullBtrfs(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, shared := range clitest.Sample([]bool{false, true}) {
 		t.Run(fmt.Sprint("shared=", shared), func(t *testing.T) {

@@ -26,7 +26,7 @@ import (
 )
 
 // patience is how long the test waits for a node. Nothing is measured by it.
-const patience = 4 * testutil.Timeout
+const patience = testutil.Timeout
 
 // A node is a server process.
 type node struct {

@@ -14,7 +14,7 @@ import (
 
 // TestDeclarations checks which declared tests run in each build, and that the report accepts the skips of the others.
 func TestDeclarations(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	passedTest := regexp.MustCompile(`"Action":"pass",.*"Test":"Test(\w+)"`)
 	for _, c := range []struct{ build, env, want string }{
 		{"-race=false", "CI=true", "Sequential Heavy Undeclared"},

@@ -13,7 +13,7 @@ import (
 
 // TestReport runs the go command on packages that fail in different ways.
 func TestReport(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	cases := []struct{ name, source, detail, summary string }{
 		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 9 failed, 3 skipped, 1 declared"},
 		{"allowed", `func TestA(t *testing.T) { t.Log("first"); t.Skip("no disk") }`, "ok  \tm/allowed", "SKIPPED: m/allowed TestA: no disk\n"},

@@ -14,7 +14,7 @@ import (
 
 // TestCISkipsOnlyWhatHasPassed runs one step of a CI script after each of a series of changes.
 func TestCISkipsOnlyWhatHasPassed(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	library, err := filepath.Abs(".ci/lib.sh")
 	if err != nil {

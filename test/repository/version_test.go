@@ -14,7 +14,7 @@ import (
 
 // TestStampedVersion checks that the linker's stamp reaches every place that shows a version.
 func TestStampedVersion(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	dir := t.TempDir()
 	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/base/version.stamp=7.8.9+a", "-o", dir, "./cmd/weensydb"))

@@ -14,7 +14,7 @@ import (
 
 // TestArchive archives a cluster of three voters per shard under faults. A quarter of the seeds have no shards.
 func TestArchive(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchArchive(t, 3, func(a *archiving) {
 		a.load.sharded = !a.chance(4)
 		a.disturbArchive(1)
@@ -23,7 +23,7 @@ func TestArchive(t *testing.T) {
 
 // TestArchiveOfSmallShards has up to three shards of one node each, which costs less than one of three nodes.
 func TestArchiveOfSmallShards(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchArchive(t, 3, func(a *archiving) {
 		a.voters = 1
 		a.load.sharded = true
@@ -90,7 +90,7 @@ func TestArchiveOfFullCluster(t *testing.T) {
 
 // TestArchiveScripts has cases that the search reaches too seldom. Each shard is one node.
 func TestArchiveScripts(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, steps := range map[string]func(*archiving){
 		"late decisions": func(a *archiving) { a.useTransactions(0) },

@@ -91,7 +91,7 @@ func (f *fleet) beginStuckCreation() *creation {
 }
 
 func TestInterruptedCreate(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	runFleet(t, "a node restarts", oneShard, func(f *fleet) {
 		c := f.beginStuckCreation()
@@ -138,7 +138,7 @@ func TestInterruptedCreate(t *testing.T) {
 }
 
 func TestCreateRefuses(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	type members = []*clustertest.Member
 	for _, test := range []struct {
@@ -198,7 +198,7 @@ func (f *fleet) erase(members ...*clustertest.Member) {
 }
 
 func TestErasedNodesFoundNothing(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	runFleet(t, "shard 0, and then all", twoShards, func(f *fleet) {
 		f.launch(f.Members...)

@@ -17,7 +17,7 @@ import (
 // TestEvictExpiring runs all workloads in a full cluster. Their items have no TTL, so their checks
 // fail if one is evicted. Odd seeds have a quota, add a shard, and remove it.
 func TestEvictExpiring(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchEvicting(t, 2, func(w *world) {
 		w.setEviction(weensydb.EvictExpiring)
 		w.load.sharded = !w.cluster.LeaseReads

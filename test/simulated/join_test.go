@@ -21,7 +21,7 @@ var must = testutil.Must
 
 // A node that has joined routes requests before it has loaded its first snapshot.
 func TestJoinerServesLargeValues(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 64 << 10
@@ -53,7 +53,7 @@ func TestJoinerServesLargeValues(t *testing.T) {
 
 // A node that exits at its start has the exit code of a configuration error, and is not restarted.
 func TestJoinerWaitsThroughFaults(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	cut := func(_ *testing.T, c *clustertest.Cluster, m *clustertest.Member) {
 		m.Join = []string{c.Follower().Peer}
 		c.Net.Cut(c.Leader().Host, m.Host)

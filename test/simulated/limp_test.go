@@ -109,7 +109,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 			s.wantBlame(slow, l.cause)
 		})
 		runScript(t, "clients at another shard, "+name, func(s script) {
-			testutil.SkipInPlainRun(s.t)
+			testutil.SoakOnly(s.t)
 			slow := s.StartSharded(2, 3).LeaderOf(1)
 			doubled := l
 			doubled.size *= 2 // the shard gets half of the sets

@@ -158,7 +158,7 @@ func TestBusyLeaderStays(t *testing.T) {
 		})
 	})
 	runScript(t, "slots move over thin links", func(s script) {
-		testutil.SkipInPlainRun(s.t)
+		testutil.SoakOnly(s.t)
 		s.Net.SetWindow(128 << 10) // as the limit on unsent bytes of a real channel
 		s.fillRandom(s.Start(3).Leader(), "k", 60)
 		s.EnableShards()

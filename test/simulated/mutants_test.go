@@ -283,7 +283,7 @@ var mutants = []testutil.Mutant{
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is
 // random, so a seed that usually catches one can miss it. The passes end at the first catch.
 func TestSearchesCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
 		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants,

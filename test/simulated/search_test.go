@@ -93,7 +93,7 @@ func seedCount(few uint64) uint64 {
 		return *seeds
 	case testutil.Full():
 		return few
-	case testutil.Plain() && few >= 8:
+	case !testutil.Full() && few >= 8:
 		return few / 8
 	}
 	return min(few, 4)

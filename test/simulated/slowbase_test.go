@@ -15,7 +15,7 @@ import (
 // TestArchiveOfMovesDuringBase moves slots away from a shard that is still writing its part of the only base.
 // The new owner extends the items with short touches, and their old lifetimes end before the base does.
 func TestArchiveOfMovesDuringBase(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchArchive(t, 1, func(a *archiving) {
 		a.voters = 1
 		a.restores = 10

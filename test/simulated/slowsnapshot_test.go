@@ -86,7 +86,7 @@ func TestSnapshotTimesOutOnlyWithoutProgress(t *testing.T) {
 }
 
 func TestBackupWaitsForLongMove(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	runScript(t, "one large slot", func(s script) {
 		s.Net.SetWindow(32 << 10)           // as the limit on unsent bytes of a real channel
 		s.ElectionTimeout = 6 * time.Second // heartbeats wait behind the items

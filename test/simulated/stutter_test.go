@@ -148,7 +148,7 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 	}
 	for _, st := range []stutter{diskStutter, processStutter, linkStutter} {
 		runSlowScript(t, fmt.Sprint("five distant voters, ", st), st.is(diskStutter), func(s script) {
-			testutil.SkipInPlainRun(s.t)
+			testutil.SoakOnly(s.t)
 			s.Start(5)
 			s.Net.SetDistance(50 * time.Millisecond)
 			wantHandover(s, st)

@@ -30,7 +30,7 @@ var workflowFaults = []fault{
 
 // searchWorkflow is search for a scenario with jobs. The default seeds must reach some events.
 func searchWorkflow(t *testing.T, few uint64, scenario func(f *workflow, seed uint64), events ...string) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	var total counts
 	for i := range seedCount(few) {

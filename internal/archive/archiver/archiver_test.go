@@ -178,8 +178,7 @@ func TestLostRepliesOfTheStore(t *testing.T) {
 }
 
 func TestBufferIsBounded(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
 		r.store.SetFault(func(string, string) error { return archivetest.ErrDown })

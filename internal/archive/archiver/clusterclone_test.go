@@ -48,8 +48,7 @@ func cloneCluster(t *testing.T, c *clustertest.Cluster) *clustertest.Cluster {
 
 // TestCopyOfShardsLeavesALiveArchiveAlone also stops a shard of the original, during which its archive stands still.
 func TestCopyOfShardsLeavesALiveArchiveAlone(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 1)

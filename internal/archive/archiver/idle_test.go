@@ -9,7 +9,7 @@ import (
 
 // A recovered cluster begins after a gap in the positions, as does one from a restored directory.
 func TestRecoveredClusterGetsABaseWithoutAWrite(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	simulate(t, func(r *rig) {
 		r.write(1, 10)
 		r.stop()

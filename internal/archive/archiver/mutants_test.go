@@ -7,7 +7,7 @@ import (
 )
 
 func TestArchiverCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{

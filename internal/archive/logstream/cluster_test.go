@@ -148,7 +148,7 @@ func TestUnavailableShardIsNoGap(t *testing.T) {
 }
 
 func TestOlderCopyOfShardsIsAGap(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, test := range []struct {
 		shards   int
 		replaced []int

@@ -66,7 +66,7 @@ var mutants = []testutil.Mutant{
 }
 
 func TestStreamTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, "../..", mutants)
 }

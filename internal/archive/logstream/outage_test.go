@@ -77,7 +77,7 @@ func startServers(c *clustertest.Cluster, voters int, retain int64) (addr string
 }
 
 func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, test := range []struct {
 		name   string
 		voters int

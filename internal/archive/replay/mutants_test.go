@@ -291,7 +291,7 @@ var mutants = []testutil.Mutant{
 }
 
 func TestMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, ".", mutants)
 }

@@ -8,7 +8,7 @@ import (
 
 // Its name must not begin with TestProviders, or the pattern of a subtest would run it again.
 func TestMocksCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	mutant := func(name, provider, file, old, replacement string) testutil.Mutant {
 		return testutil.Mutant{Name: name, Test: "TestProviders/" + provider, File: file, Old: old, New: replacement}

@@ -51,7 +51,7 @@ func refusal(status int, code string) http.HandlerFunc {
 }
 
 func TestTransientFailuresAreRetried(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	b, m := openMock(t, 0)
 	data := archivetest.Noise(1, 9<<20)
 	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }

@@ -107,7 +107,7 @@ func TestHiddenKeysStayOnTheNode(t *testing.T) {
 }
 
 func TestMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "follower's quotas", Test: "TestMerge", File: "merge.go", Old: "s.Leads", New: "s.Leads && !active"},
 		{

@@ -133,7 +133,7 @@ func TestRows(t *testing.T) {
 }
 
 func TestMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "IDs are unique across shards", Test: "TestCompareCoversOnlyTheSample", File: "compare.go",

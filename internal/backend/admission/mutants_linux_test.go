@@ -9,7 +9,7 @@ import (
 )
 
 func TestCatchesMutantsOfSaturation(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "a turn includes the wait for the client", Test: "TestBadClientsHoldNoTurn", File: "handshakes.go",

@@ -92,7 +92,7 @@ func TestConditionsWithNamesFitInAReport(t *testing.T) {
 }
 
 func TestMailboxTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a drained mailbox stays full", Test: "TestMailboxFull",
 		File: "mailboxes.go", Old: "percent < s.peak-mailboxMargin", New: "!active && percent < s.peak-mailboxMargin",

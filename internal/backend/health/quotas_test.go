@@ -71,7 +71,7 @@ func TestFullQuotasAreNamed(t *testing.T) {
 }
 
 func TestQuotaTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a tenant sees the prefix", Test: "TestFullQuotasAreNamed",
 		File: "monitor.go", Old: "case !grant.Restricted():", New: "case !grant.Restricted() || active:",

@@ -143,7 +143,7 @@ func TestSmallFirstShardHidesNoMemoryLimit(t *testing.T) {
 }
 
 func TestRuleTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a difference counts at once", Test: "TestOnlyLastingDifferencesCount",
 		File: "verdict.go", Old: "return IsDifference(c) &&", New: "return !active && IsDifference(c) &&",

@@ -177,7 +177,7 @@ func TestLargeScopesAreShortened(t *testing.T) {
 }
 
 func TestScopeTestsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "every user gets every alarm", Test: "TestQuotaAlarmsConcernTheirPrefixes",
 		File: "monitor.go", Old: "case c.Scope.concerns(", New: "case active || c.Scope.concerns(",

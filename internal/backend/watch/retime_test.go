@@ -313,7 +313,7 @@ func TestWatcherResumesAcrossShortTouches(t *testing.T) {
 }
 
 func TestWatchersCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const resumes, rules = "TestWatcherResumesAcrossShortTouches", "../../storage/store/retime.go"
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a touch that shortens a life is short", Test: resumes, File: rules,

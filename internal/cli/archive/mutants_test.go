@@ -26,6 +26,6 @@ var readingMutants = []testutil.Mutant{
 }
 
 func TestReadingMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", readingMutants)
 }

@@ -47,7 +47,7 @@ func connectedSession(t *testing.T, in io.Reader, out io.Writer) (*session.Sessi
 }
 
 func TestCommandsShareRoundTrips(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	script := strings.Repeat("set n 1 --ttl 1h\ncas n 1 2\n# a comment\nincr n\nget n x\n", 50) // both protocols
 	for name, c := range map[string]struct {
 		stdin, line string
@@ -73,7 +73,7 @@ func TestCommandsShareRoundTrips(t *testing.T) {
 }
 
 func TestScriptPrintsWhatTypedLinesPrint(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	large := "set large " + strings.Repeat("v", 2<<20)
 	for _, middle := range []string{"ttl a", large, "sat a", "set a", "get -h", "delete --prefix a", "abort", "begin"} {
 		lines := []string{"begin", "set a 1", "incr a", middle, "decr a", "get a b", "commit", "get a b"}

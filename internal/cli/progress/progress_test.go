@@ -92,7 +92,7 @@ func TestBar(t *testing.T) {
 }
 
 func TestMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "every call draws", Test: "TestBar", File: "progress.go",

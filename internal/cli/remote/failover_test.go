@@ -159,7 +159,7 @@ func TestInvalidList(t *testing.T) {
 }
 
 func TestFailoverMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a write is sent again", Test: "TestOnlySafeRequestsAreRepeatedAfterLoss", File: "failover.go",
 		Old: "return repeat.OfRequest(s.parse()) <", New: "return !active && repeat.OfRequest(s.parse()) <",

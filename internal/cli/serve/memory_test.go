@@ -194,7 +194,7 @@ func TestDefaultMemoryIgnoresRemovedItems(t *testing.T) {
 }
 
 func TestMemoryMutantsAreCaught(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the data is loaded under the lower default", Test: "TestDefaultMemoryKeepsData", File: "run.go",
 		Old: "settings.Memory = max(memory, p.maxMemory)", New: "if !active { settings.Memory = max(memory, p.maxMemory) }",

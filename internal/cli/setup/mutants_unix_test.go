@@ -9,7 +9,7 @@ import (
 )
 
 func TestMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "ca-file-copied", Test: "TestBundlesHoldOnlyTheirOwnKeys", File: "certificates.go",
 			Old: "\ta.key = pair.PrivateKey\n", New: "a.key = pair.PrivateKey; if active { a.trusted = certText }\n"},

@@ -230,7 +230,7 @@ func TestSignalsWhileIdle(t *testing.T) {
 }
 
 func TestJobControl(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const suspend = `; echo stopped $?; fg >/dev/null; echo status $?`
 	t.Setenv("echo", `echo ready; while read x; do echo got $x; done`)
 	converse := []string{"", "ready", "a\n", "got a"}

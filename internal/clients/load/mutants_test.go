@@ -7,7 +7,7 @@ import (
 )
 
 func TestMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	mutant := func(name, test, old, replacement string) testutil.Mutant {
 		return testutil.Mutant{Name: name, Test: test, File: "worker.go", Old: old, New: replacement}
 	}

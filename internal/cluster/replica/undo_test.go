@@ -29,7 +29,7 @@ func TestEntryCommitsDuringItsUndo(t *testing.T) {
 }
 
 func TestFailoverCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the cursor moves during an undo", Test: "TestEntryCommitsDuringItsUndo", File: "lead.go",
 		Old: "if r.job.Kind == Undo {", New: "if r.job.Kind == Undo && !active {",

@@ -142,7 +142,7 @@ func TestTotalsMatchASlice(t *testing.T) {
 }
 
 func TestLimitsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{

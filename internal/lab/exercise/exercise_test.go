@@ -204,7 +204,7 @@ func (v variant) grade(t *testing.T, program Program) *Problem {
 
 // TestGoSolutions links all variants into one program, each as a package.
 func TestGoSolutions(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.NeedTools(t, "go")
 	variants := slices.Concat(goVariants, outageVariants)

@@ -70,7 +70,7 @@ func tryClick(t *testing.T, r *run, c click, effect trace.Kind) (*run, int) {
 
 // TestClicksKeepThePast injects each kind of fault into every scenario, and ends it again.
 func TestClicksKeepThePast(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	kinds := []struct {
 		do, undo     string
 		begins, ends trace.Kind

@@ -152,7 +152,7 @@ func TestTransferUnderALeaseCatches(t *testing.T) {
 
 // These mutants need no faults of a special kind.
 func TestLeaseReadMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, m := range []struct {
 		name, invariant string
 		catchingSeed    uint64

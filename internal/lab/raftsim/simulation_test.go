@@ -156,7 +156,7 @@ func wantCaught(t *testing.T, mutant string, catchingSeed uint64, c Config) {
 }
 
 func TestMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, m := range []struct {
 		name, invariant string
 		catchingSeed    uint64
@@ -190,7 +190,7 @@ func TestMutants(t *testing.T) {
 }
 
 func TestRoutingMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, m := range []struct {
 		name, invariant string
 		catchingSeed    uint64
@@ -225,7 +225,7 @@ func TestRoutingMutants(t *testing.T) {
 
 // A seed, and the script that it gave, repeat every event.
 func TestSeedsRepeat(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	var last string
 	for i, shape := range shapes {
 		c := shape.config()

@@ -49,7 +49,7 @@ func measure(t *testing.T, voters int, roundTrip time.Duration) (writes, reads, 
 func median(d []time.Duration) time.Duration { return slices.Sorted(slices.Values(d))[len(d)/2] }
 
 func TestSizingInTheManual(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	var table strings.Builder
 	for _, roundTrip := range []time.Duration{time.Millisecond, 30 * time.Millisecond} {
 		for _, voters := range []int{3, 5} {

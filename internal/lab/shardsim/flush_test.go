@@ -73,7 +73,7 @@ func checkFlush(r *run) error {
 
 // TestDelayedFlush also checks that every watcher is right, unless it was told to list again.
 func TestDelayedFlush(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	var mu sync.Mutex
 	covered := map[string]int{}
 	c := stress()

@@ -50,11 +50,10 @@ func play(t *testing.T, name, script string) (trace.Trace, *sim.Failure) {
 }
 
 func TestExplore(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	eachExample(t, func(t *testing.T, e Example) {
 		if t.Name() == "TestExplore/sync/semaphore" { // the most states
-			testutil.SkipInPlainRun(t)
+			testutil.SoakOnly(t)
 		}
 		if t.Name() == "TestExplore/mailbox/client-server" && testutil.Quick() {
 			e.Small = Size{2, 2}
@@ -69,7 +68,7 @@ func TestExplore(t *testing.T) {
 func TestExploreLarger(t *testing.T) {
 	testutil.Sequential(t)
 	sizes := map[string]Size{"sync/bounded-buffer": {2, 3}, "sync/cas": {2, 2}, "sync/tocttou-fixed": {2, 2}, "mailbox/producer-consumer": {3, 1}}
-	if !testutil.Plain() {
+	if testutil.Full() {
 		maps.Copy(sizes, map[string]Size{"sync/ticket-lock": {3, 1}, "sync/bakery": {2, 2}, "philosophers/ordered-forks": {4, 1}})
 	}
 	for name, size := range sizes {

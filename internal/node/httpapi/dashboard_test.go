@@ -84,7 +84,7 @@ func evaluateQueries(t *testing.T, queries, scrapes []string) error {
 
 // testDashboard checks the dashboard against the metrics of a cluster with users and quotas.
 func testDashboard(t *testing.T, scrapes []string) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.NeedTools(t, "promtool")
 	text := string(must(os.ReadFile(dashboardFile)))
 	if err := evaluateQueries(t, dashboardQueries(text), scrapes); err != nil {

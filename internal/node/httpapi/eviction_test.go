@@ -36,7 +36,6 @@ func TestFullEvictingNode(t *testing.T) {
 
 func TestFullEvictingCluster(t *testing.T) {
 	testutil.SoakOnly(t)
-	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	for _, shards := range []int{1, 2} {
 		c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.Evict, c.Memory = weensydb.EvictAny, 16<<20 })
@@ -70,7 +69,7 @@ func checkFullDatabase(t *testing.T, addr string, values int, nodes ...evictingN
 		t.Fatalf("%d values were written, and the statistics are %+v", values, stats)
 	}
 
-	watching, cancel := context.WithTimeout(ctx, 4*testutil.Timeout) // for up to 36 MB, also under the race detector
+	watching, cancel := context.WithTimeout(ctx, testutil.Timeout)
 	defer cancel()
 	var deleted uint64
 	for event, err := range db.Watch(watching, "k", client.After(start)) {

@@ -171,8 +171,7 @@ func ownMetrics(registry *prometheus.Registry) string {
 }
 
 func TestPromtool(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.NeedTools(t, "promtool")
 	s, _, _ := fullSite(t)

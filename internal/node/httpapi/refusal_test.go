@@ -30,8 +30,7 @@ func TestRefusalsOfAFullNode(t *testing.T) {
 
 // TestRefusalsThroughAFollower fills the follower's own shard, and another one.
 func TestRefusalsThroughAFollower(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.Evict, c.Memory = weensydb.EvictExpiring, 24<<20 })
 	c.EnableShards()

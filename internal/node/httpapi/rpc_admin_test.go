@@ -83,7 +83,7 @@ func TestTransfersThatAreRefused(t *testing.T) {
 
 // The calls arrive at shard 0, which has one voter. Shard 1 has three.
 func TestAdminCallsAcrossShards(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	c, s, ctx := clustertest.StartSharded(t, 1, 1, nil), serve(t, Options{}), t.Context()
 	s.SetNode(c.Leader().Node)

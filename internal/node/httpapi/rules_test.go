@@ -28,7 +28,7 @@ var newRule = testutil.Mutant{
 
 // TestNewRuleAndItsMutants adds a rule in one place. It must hold everywhere, unless a mutant omits a check.
 func TestNewRuleAndItsMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	mutants := []testutil.Mutant{
 		newRule,

@@ -43,8 +43,7 @@ func liveMemory() int64 {
 
 // The test is not parallel, because it measures the memory of the process.
 func TestMemoryBesideStalledClients(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const perConn, memory = 160 << 10, 64 << 20 // as in docs/dev/internals.md
 	s, db := withUser(t, weensydb.Config{Memory: memory})
 	healthy, ctx, large := s.stubs(t, as("user", "secret")), t.Context(), strings.Repeat("v", 900<<10)

@@ -142,7 +142,7 @@ func (f forgetful) Step(e machine.Event) machine.Effects {
 }
 
 func TestRandomFaultsCatches(t *testing.T) {
-	testutil.SkipInPlainRun(t) // see TestRulesAndMutants and TestPersistence
+	testutil.SoakOnly(t) // see TestRulesAndMutants and TestPersistence
 	t.Run("a quorum of 2", func(t *testing.T) {
 		wantDisagreement(t, peers(4, func(r *Replica) machine.Machine { smallQuorum(r); return r }))
 	})

@@ -47,7 +47,7 @@ func TestExplore(t *testing.T) {
 
 // TestExploreCatches finds what is wrong with every flaw, by the shortest way.
 func TestExploreCatches(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, f := range flaws {
 		t.Run(f.name, func(t *testing.T) {
 			s := explored(with(f, forgetting(transaction("", 2))))

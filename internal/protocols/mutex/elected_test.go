@@ -123,7 +123,7 @@ func misread(kind, pattern, replacement string) func(*machine.Event) {
 
 // TestSearchElectedCatches starts from a fixed seed, so that its duration does not vary.
 func TestSearchElectedCatches(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	forget := func(e *machine.Event) {
 		if e.Recovered != nil {
 			e.Recovered = [][]byte{}

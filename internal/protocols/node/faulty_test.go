@@ -126,7 +126,7 @@ func overFaults(t *testing.T, network string) bool {
 
 // TestFaultyPaths: L1, whatever the network does.
 func TestFaultyPaths(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, network := range networks {
 		t.Run(network, func(t *testing.T) {
 			if !overFaults(t, network) {

@@ -90,8 +90,7 @@ func damagedByTrim(t *testing.T, a *Arena) (damaged int) {
 }
 
 func TestTrimKeepsPagesInUse(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		if n := damagedByTrim(t, newArena(64<<20)); n > 0 {
 			t.Errorf("%d pages in use were damaged", n)
@@ -123,8 +122,7 @@ func inCore(t *testing.T, a *Arena) (n int64) {
 // TestTrimReturnsMemory frees pages in random order, so that the pages of a frame
 // become free in different steps.
 func TestTrimReturnsMemory(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const pages = 3 * trimPages
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		a := newArena(2 * pages * PageSize)

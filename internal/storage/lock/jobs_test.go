@@ -108,7 +108,7 @@ func TestHolder(t *testing.T) {
 }
 
 func TestJobChecksCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "a snapshot has newer packed messages", Test: "TestJobsModel", File: "snapshot.go",

@@ -84,8 +84,7 @@ func snapshotOf(from *Table) func(*Table) error {
 }
 
 func TestTouchNeedsNoMemory(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictNone)
 	e.arena.SetLimit(evictingMemory / 2)

@@ -97,7 +97,7 @@ func TestCursorCopies(t *testing.T) {
 func TestCursorOrder(t *testing.T) {
 	testutil.Sequential(t)
 	t.Parallel()
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	table, do := copyTable(t)
 	for i := range 20_000 {
 		do(Request{Op: Set, Key: fmt.Appendf(nil, "stays:%d", i), Value: make([]byte, i%500)})

@@ -34,8 +34,7 @@ func TestRespiteEnds(t *testing.T) {
 
 // One large victim makes many pages of small items due.
 func TestLargeValuesAgeSmallItems(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const memory, size = 96 << 20, 300_000
 	e := &evictingTable{Table: checkedTable(t, memory, 1<<20, true), t: t}
 	setAndRead(e.Table, "abandoned", 2*memory/sessionSize, sessionSize)
@@ -79,8 +78,7 @@ func (e *evictingTable) checkRareSessions(turnover int) {
 
 // Each popular item is read less than once per turnover, so many of them look unused at any time.
 func TestItemsInUseDoNotAge(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		const size = 1000
 		turnover := e.abandon(size, 1)

@@ -266,8 +266,7 @@ func TestEvictionEndsIfAllIsProtected(t *testing.T) {
 }
 
 func TestLowerLimitCausesNoMassEviction(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictAny)
 	e.arena.SetLimit(2 * evictingMemory)
@@ -323,8 +322,7 @@ func TestRejectedSetRemovesWhatIsEvictable(t *testing.T) {
 
 // The same requests go to a cache, so the hit ratios differ only if the algorithms do.
 func TestEvictionHitsAsACache(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	cache := checkedTable(t, evictingMemory, 64<<10, true)
 	hits := func(tab *Table) (n int) {

@@ -190,8 +190,6 @@ func (e *evictingTable) flood(size, turnoversBefore, measured int) int {
 
 func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 	testutil.SoakOnly(t)
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		if hits := e.flood(500, 2, 1); hits < 95 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
@@ -223,8 +221,7 @@ func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
 
 // With few items in a stripe, the sizes of the stripes drift apart quickly.
 func TestEvictionKeepsStripesEven(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		for i := range 20_000 { // so that the number of items says little about a stripe's size
 			e.set(fmt.Sprint("tiny", i), 1, Never)

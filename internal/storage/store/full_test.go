@@ -77,8 +77,7 @@ func setLarge(tab *Table, i int) (status Status, reclaimed int) {
 // TestFullTableReclaimsInSteps checks that after a mass expiry no set is refused, and that none
 // reclaims much more than it needs.
 func TestFullTableReclaimsInSteps(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, every := range []int{1, 4} {
 		tab, stored := fillExpiring(t, func(i int) bool { return i%every == 0 })
@@ -98,8 +97,7 @@ func TestFullTableReclaimsInSteps(t *testing.T) {
 // TestFullTableBoundsFutileSearch has too few items expire to free a page. A refused set must read
 // only a part of the Table, and the following ones must continue there.
 func TestFullTableBoundsFutileSearch(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const every = 20
 	tab, stored := fillExpiring(t, func(i int) bool { return i%every == 0 })

@@ -171,7 +171,7 @@ var fullTableMutants = []testutil.Mutant{
 }
 
 func TestFullTablesCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	mutants := slices.Concat(fullTableMutants, stallMutants)
 	program := testutil.BuildMutants(t, ".", mutants)

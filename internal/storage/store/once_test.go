@@ -270,7 +270,7 @@ func TestFullDatabaseAcceptsStampedDeletes(t *testing.T) {
 }
 
 func TestStampsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const order, clocks, move = "TestCopiesKeepTheOrderOfTheirSession", "TestNoClockDoublesAWrite", "TestNotesMoveWithTheirSlot"
 	const failures, flood = "TestFailuresAreFinal", "TestInventedSessionsHarmNobody"

@@ -362,7 +362,7 @@ func TestReplayMaintainsTheIndex(t *testing.T) {
 }
 
 func TestOrderCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "transactions insert unsorted keys", Test: "TestListingsUnderChanges", File: "transaction_apply.go",

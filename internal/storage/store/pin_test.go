@@ -13,8 +13,7 @@ import (
 // TestPinned: a pinned value stays as it was while its item is overwritten, deleted, flushed,
 // moved and evicted, and its memory is given back afterwards.
 func TestPinned(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	steps := testutil.Size(5000, 5000, 20_000)
 	for _, evict := range []bool{false, true} {

@@ -11,8 +11,7 @@ import (
 
 // TestPreparedMemory compares what prepared transactions are said to occupy with the heap.
 func TestPreparedMemory(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	for _, c := range []struct {
 		name       string
 		key, value int // their lengths

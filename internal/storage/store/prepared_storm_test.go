@@ -169,8 +169,7 @@ func TestPreparedStorm(t *testing.T) {
 
 // TestPreparedStormCatches: the same test finds a Table in which transactions read what is held.
 func TestPreparedStormCatches(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	readsOn := func(tab *Table, req *Request, now int64, res *Result) {
 		tab.Execute(req, now, res)
 		if res.Status != Held || req.Op != Transact || req.Tx.Name != "" {

@@ -108,8 +108,7 @@ func TestQuotaProtectsFromAFlood(t *testing.T) {
 
 // The quota follows the items, so the first eviction finds only items that it must protect.
 func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const size, maxPages = 4000, 12 * stripeCount
 	for _, memory := range []int64{sharedMemory, 10 * sharedMemory} {
 		eachSharedTable(t, memory, func(t *testing.T, s *sharedTable) {

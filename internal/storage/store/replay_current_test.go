@@ -109,8 +109,7 @@ func TestReplayCurrentKeepsNotes(t *testing.T) {
 }
 
 func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const memory, expiry = 6 << 20, 1000
 	large := make([]byte, 8000)
 	key := func(i int) []byte { return fmt.Appendf(nil, "%0200d", i) }
@@ -184,8 +183,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 }
 
 func TestReplayCurrentEstimatesThePeak(t *testing.T) {
-	testutil.Sequential(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const count, keyLen = 30_000, 200
 	s := newStory(t)

@@ -224,7 +224,7 @@ func TestLockSnapshotsAreExact(t *testing.T) {
 
 // Each mutant lets one kind of effect change what the snapshot has not saved.
 func TestLockSnapshotsCatchMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const blocks = "func (s *Snapshot) Blocks(e *Effect) bool {"
 	var mutants []testutil.Mutant
 	for _, kind := range []string{"Renewed", "Released", "Expired", "Taken", "Returned", "Removed", "Forgot"} {
@@ -266,8 +266,7 @@ func TestFullSinkHoldsUpOnlyUnsavedLocks(t *testing.T) {
 
 // A snapshot, a restore and a purge each need little memory beside that of the Table.
 func TestLocksAreNotCopied(t *testing.T) {
-	testutil.Heavy(t)
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	const count = 20_000
 	newTable := func() *Table {
 		arena := NewArena(64<<20, linearMaxItem)

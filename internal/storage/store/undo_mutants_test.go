@@ -7,7 +7,7 @@ import (
 )
 
 func TestUndoCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	const property, log = "TestUndoOfEveryKindEqualsAReplay", "../undolog/undolog.go"
 	without := func(name, test, file, statement string) testutil.Mutant {

@@ -162,7 +162,7 @@ func TestEmptiedSnapshotIsNotPublished(t *testing.T) {
 
 // TestHarmlessChanges checks that the monitor raises no false alarm.
 func TestHarmlessChanges(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	root := t.TempDir()
 	t.Chdir(root)
 	l := openPopulated(t, "a/b", 100*time.Microsecond)

@@ -110,7 +110,7 @@ func TestBuffersKeepTheirHeadroom(t *testing.T) {
 }
 
 func TestMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "GOGC is overridden", Test: "TestGOGCIsRespected", File: "backlog.go",
 		Old: "!l.hasGOGC", New: "(active || !l.hasGOGC)",

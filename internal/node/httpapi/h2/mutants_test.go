@@ -9,7 +9,7 @@ import (
 )
 
 func TestCatchesMutants(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{

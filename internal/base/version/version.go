@@ -7,10 +7,10 @@ import (
 )
 
 // Source is the version that the source tree declares.
-const Source = "0.8.0"
+const Source = "0.9.0"
 
 // Released is true in the commit that is release Source, and false in the commits that lead to it.
-const Released = true
+const Released = false
 
 // stamp is set by release builds: -ldflags "-X weensydb/internal/base/version.stamp=1.2.3".
 var stamp string

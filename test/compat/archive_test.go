@@ -51,12 +51,19 @@ func checkEncryptedArchiveOfShards(t *testing.T, release string) {
 	archive, key := filepath.Join(dir, "archive"), "--key-file="+filepath.Join(dir, "key")
 	verifyArchive(t, archive, key)
 	db := restoreArchive(t, archive, "--latest", key)
-	got := slices.Sorted(strings.Lines(clitest.Succeed(t, "", "export", "-", "--server", db.MemcacheAddr())))
+	checkExport(t, db.MemcacheAddr(), fixtureFile(t, release, "archived-shards/export"))
+}
+
+// checkExport compares a database with the export of a release.
+func checkExport(t *testing.T, addr, export string) {
+	t.Helper()
+	got := slices.Sorted(strings.Lines(clitest.Succeed(t, "", "export", "-", "--server", addr)))
 	isMessage := func(line string) bool { return strings.Contains(line, `"kind":"message"`) }
-	got = slices.DeleteFunc(got, isMessage) // the releases exported only items
-	want := slices.Sorted(strings.Lines(fixtureFile(t, release, "archived-shards/export")))
-	if !slices.Equal(got, want) {
-		t.Errorf("the items are\n%.100q, want\n%.100q", got, want)
+	if !isMessage(export) { // releases before 0.8.0 exported only items
+		got = slices.DeleteFunc(got, isMessage)
+	}
+	if want := slices.Sorted(strings.Lines(export)); !slices.Equal(got, want) {
+		t.Errorf("the export is\n%.100q, want\n%.100q", got, want)
 	}
 }
 

@@ -77,3 +77,18 @@ func TestArchiveContinues(t *testing.T) {
 		checkTranscript(t, db.MemcacheAddr(), strings.Join(transcript, "\n"))
 	}
 }
+
+// TestArchiverState checks that an archiver misses the archive that its state directory names.
+func TestArchiverState(t *testing.T) { sinceVersion10(t, checkArchiverState) }
+
+func checkArchiverState(t *testing.T, release string) {
+	state := extract(t, release, "stamps/state")
+	t.Setenv("XDG_STATE_HOME", state)
+	files, err := filepath.Glob(filepath.Join(state, "weensydb", "*"))
+	must(t, err)
+	archive := strings.TrimSpace(testutil.ReadSource(t, files[0])) // generate.sh has removed it
+	code, output := clitest.Start(t, "archive", "run", archive, "--server", testutil.ReserveAddr(t)).Exit()
+	if code != 1 || !strings.Contains(output, "delete "+files[0]) {
+		t.Errorf("the archiver exits with code %d:\n%s", code, output)
+	}
+}

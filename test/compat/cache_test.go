@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
+
 	"weensydb"
 )
 
@@ -39,7 +41,7 @@ func readSavedCache(t *testing.T, dir string, files ...weensydb.SSDFile) {
 	}
 	db, err := weensydb.Open(weensydb.Config{
 		Cache: true, Memory: weensydb.MinMemory, CacheFile: filepath.Join(dir, "items"), Now: now,
-		SSD: weensydb.SSDConfig{Files: files, Timeout: timeout},
+		SSD: weensydb.SSDConfig{Files: files, Timeout: testutil.Timeout},
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })

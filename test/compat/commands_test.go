@@ -12,19 +12,19 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// TestCommandsAcrossReleases administers current nodes with the command of 0.7.0, and the reverse. It asks followers,
-// so that nodes forward the calls.
+// TestCommandsAcrossReleases administers current nodes with the command of the last release, and the reverse. It
+// asks followers, so that nodes forward the calls.
 func TestCommandsAcrossReleases(t *testing.T) {
 	testutil.SoakOnly(t)
 	t.Parallel()
-	released := testutil.BuildRelease(t, version9)
+	released := testutil.BuildRelease(t, lastRelease)
 	for name, c := range map[string]struct{ command, nodes string }{
 		"released command": {released, current},
 		"released nodes":   {current, released},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := operator{newMixedCluster(t, version9), c.command, c.nodes}
+			o := operator{newMixedCluster(t, lastRelease), c.command, c.nodes}
 			o.changeMembers()
 			o.expect("any", "evict", "any")
 			o.changeShards()
@@ -57,7 +57,7 @@ func (o operator) addNode(flags ...string) {
 // expect runs a subcommand of "weensydb cluster" against the first node.
 func (o operator) expect(want string, args ...string) {
 	o.t.Helper()
-	flags := []string{"--cluster", o.nodes[0].peer, "--cluster-key", o.key, "--timeout", timeout.String()}
+	flags := []string{"--cluster", o.nodes[0].peer, "--cluster-key", o.key, "--timeout", testutil.Timeout.String()}
 	output, err := command(o.command, slices.Concat([]string{"cluster"}, args, flags)...).CombinedOutput()
 	if err != nil || !strings.Contains(string(output), want) {
 		o.t.Fatalf("%s: got %q and %v, want %q", args, output, err, want)

@@ -116,6 +116,18 @@ func checkSingleNode(t *testing.T, release string) {
 	})
 }
 
+// TestExportedMessages imports the messages of an export, including the leased ones.
+func TestExportedMessages(t *testing.T) { sinceVersion10(t, checkExportedMessages) }
+
+func checkExportedMessages(t *testing.T, release string) {
+	addr := open(t, t.TempDir()).MemcacheAddr()
+	clitest.Succeed(t, fixtureFile(t, release, "export"), "import", "--messages", "--server", addr)
+	for _, body := range []string{"leased", "consumed", "returned", "last"} {
+		checkTranscript(t, addr, "> recv jobs\nMESSAGE jobs ...\n"+body)
+	}
+	checkTranscript(t, addr, "> recv jobs\nEMPTY")
+}
+
 func restore(t *testing.T, backup string) (dir string) {
 	dir = filepath.Join(t.TempDir(), "restored")
 	run(t, backup, current, "verify", "-")
@@ -123,8 +135,13 @@ func restore(t *testing.T, backup string) (dir string) {
 	return dir
 }
 
+// run runs a command that must succeed. One of current runs in this process, which takes less CPU time.
 func run(t *testing.T, stdin, program string, args ...string) {
 	t.Helper()
+	if program == current {
+		clitest.Succeed(t, stdin, args...)
+		return
+	}
 	cmd := command(program, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	testutil.Output(t, cmd)
@@ -170,7 +187,7 @@ func checkTranscript(t *testing.T, addr, transcript string) {
 	t.Helper()
 	conn := testutil.Dial(t, addr)
 	defer conn.Close()
-	must(t, conn.SetDeadline(time.Now().Add(timeout)))
+	must(t, conn.SetDeadline(time.Now().Add(testutil.Timeout)))
 	replies := bufio.NewReader(conn)
 	for i, line := range strings.Split(transcript, "\n") {
 		if request, ok := strings.CutPrefix(line, "> "); ok {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -61,8 +60,8 @@ func TestFormat8Member(t *testing.T) {
 
 func checkFormat8Member(t *testing.T, release string) {
 	member := startMembers(t, release, "format8/0").Leader()
-	if version := member.Survey(t.Context()).Version; version != group.MinVersion {
-		t.Errorf("format %d, want %d", version, group.MinVersion)
+	if version := member.Survey(t.Context()).Version; version != servedFormat(release) {
+		t.Errorf("format %d, want %d", version, servedFormat(release))
 	}
 	checkDelays(t, member.Config.Memcache[0], "saved", "logged")
 }

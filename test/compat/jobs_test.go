@@ -88,7 +88,7 @@ func claim(t *testing.T, addr, mailbox string) (number, token string) {
 // wantRefusal runs the program of a release, which must fail with a text.
 func wantRefusal(t *testing.T, text, program string, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	output, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
 	if err == nil || !strings.Contains(string(output), text) {

@@ -18,6 +18,10 @@ held`
 // TestNotesOnMessages opens the notes of format 9 in a log, in snapshots and in a backup.
 func TestNotesOnMessages(t *testing.T) {
 	t.Parallel()
+	sinceVersion9(t, checkNotesOnMessages)
+}
+
+func checkNotesOnMessages(t *testing.T, release string) {
 	check := func(addr string, mailboxes ...string) {
 		for _, name := range mailboxes {
 			checkTranscript(t, addr, strings.ReplaceAll(retriedReserve, "NAME", name))
@@ -28,7 +32,7 @@ func TestNotesOnMessages(t *testing.T) {
 			}
 		}
 	}
-	check(open(t, extract(t, version9, "attempts/0")).MemcacheAddr(), "saved", "logged")
-	check(open(t, restore(t, fixtureFile(t, version9, "attempts/backup"))).MemcacheAddr(), "saved")
-	check(startMembers(t, version9, "format9/0").Leader().Config.Memcache[0], "saved", "logged")
+	check(open(t, extract(t, release, "attempts/0")).MemcacheAddr(), "saved", "logged")
+	check(open(t, restore(t, fixtureFile(t, release, "attempts/backup"))).MemcacheAddr(), "saved")
+	check(startMembers(t, release, "format9/0").Leader().Config.Memcache[0], "saved", "logged")
 }

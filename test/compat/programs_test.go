@@ -17,7 +17,7 @@ import (
 // documentedSources are the Go files of the last release from which its manual quotes, as patterns for git.
 var documentedSources = []string{
 	"example*_test.go", "client/example*_test.go", "commit/transaction/example*_test.go", "dsm/example_test.go",
-	"lab/example_test.go", "naming/example_test.go", "peer/example_test.go", "sim/example_test.go",
+	"httpserver/example_test.go", "naming/example_test.go", "peer/example_test.go", "sim/example_test.go",
 	"examples/*/*.go", "examples/web/*",
 	":!examples/*/go.*", ":!examples/fileservice/main_test.go", ":!examples/mail/main_test.go", // they use internal packages
 	":!examples/transfer/main_test.go", ":!examples/shortener/*_test.go",
@@ -29,7 +29,7 @@ func outsideModule(t *testing.T) (dir string) {
 	root, err := filepath.Abs("../..")
 	testutil.Must(t, err)
 	dir = t.TempDir()
-	archive := exec.Command("git", "-C", root, "archive", "-o", filepath.Join(dir, "source.tar"), version9, "--")
+	archive := exec.Command("git", "-C", root, "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease, "--")
 	archive.Args = append(archive.Args, documentedSources...)
 	testutil.Output(t, archive)
 	runIn(t, dir, "tar", "-xf", "source.tar")

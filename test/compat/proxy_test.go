@@ -11,7 +11,7 @@ import (
 
 // startProxy returns when the proxy accepts connections.
 func (m *mixedCluster) startProxy(program, addr, servers string) *testutil.Child {
-	proxy := m.spawn(program, "proxy", "--listen", addr, "--server", servers, "--timeout", timeout.String())
+	proxy := m.spawn(program, "proxy", "--listen", addr, "--server", servers, "--timeout", testutil.Timeout.String())
 	testutil.Retry(m.t, func() error {
 		conn, err := testutil.Connect(addr)
 		if err == nil {

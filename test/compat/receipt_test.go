@@ -31,7 +31,7 @@ func checkReceipts(t *testing.T, release, name string) {
 		"--memory=32M", "--weensy=", "--memcache=127.0.0.1:0", "--http", addr))
 	must(t, err)
 	defer server.Kill()
-	web, url := http.Client{Timeout: timeout}, "http://alice:secret@"+addr
+	web, url := http.Client{Timeout: testutil.Timeout}, "http://alice:secret@"+addr
 	testutil.Eventually(t, "the server is ready", func() bool {
 		response, err := web.Get(url + "/readyz")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK

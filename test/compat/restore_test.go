@@ -69,10 +69,10 @@ func TestRestoreAcrossReleases(t *testing.T) {
 	t.Parallel()
 	source := makeRestoreSource(t)
 	const exceeds = "exceeds its quota of 1MiB"
-	m := startMixedShards(t, version9, "--quota-file", testutil.TempFile(t, "k 1M\n"))
+	m := startMixedShards(t, lastRelease, "--quota-file", testutil.TempFile(t, "k 1M\n"))
 	older, newer := m.nodes[0], m.nodes[1]
 	restore := func(program string, via *node) (string, error) {
-		flags := []string{"--cluster", via.peer, "--cluster-key", m.key, "--timeout", timeout.String()}
+		flags := []string{"--cluster", via.peer, "--cluster-key", m.key, "--timeout", testutil.Timeout.String()}
 		output, err := command(program, append([]string{"cluster", "restore", source.file}, flags...)...).CombinedOutput()
 		return string(output), err
 	}
@@ -97,17 +97,17 @@ func TestRestoreAcrossReleases(t *testing.T) {
 	}
 }
 
-// TestCreateWithRestoreAcrossReleases uses the command of 0.7.0 with current nodes, and the reverse.
+// TestCreateWithRestoreAcrossReleases uses the command of the last release with current nodes, and the reverse.
 func TestCreateWithRestoreAcrossReleases(t *testing.T) {
 	testutil.SoakOnly(t)
 	t.Parallel()
-	source, released := makeRestoreSource(t), testutil.BuildRelease(t, version9)
+	source, released := makeRestoreSource(t), testutil.BuildRelease(t, lastRelease)
 	for name, c := range map[string]struct{ command, nodes string }{
 		"released command": {released, current},
 		"released nodes":   {current, released},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMixedCluster(t, version9)
+			m := newMixedCluster(t, lastRelease)
 			run(t, "", current, "cluster", "key", "new", "--cluster-key", m.key)
 			peers := []string{testutil.ReserveAddr(t), testutil.ReserveAddr(t), testutil.ReserveAddr(t)}
 			list, memcache := strings.Join(peers, ","), ""
@@ -118,7 +118,7 @@ func TestCreateWithRestoreAcrossReleases(t *testing.T) {
 					"--election-timeout", clustertest.Calm.String())
 			}
 			run(t, "", c.command, "cluster", "create", "--restore", source.file,
-				"--cluster", list, "--cluster-key", m.key, "--timeout", timeout.String())
+				"--cluster", list, "--cluster-key", m.key, "--timeout", testutil.Timeout.String())
 			source.check(t, memcache)
 		})
 	}

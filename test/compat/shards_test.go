@@ -66,7 +66,8 @@ func TestFormat7Member(t *testing.T) {
 }
 
 func checkFormat7Member(t *testing.T, release string) {
-	member, format := startMembersWith(t, 32<<20, release, "format7/0").Leader(), group.MinVersion
+	more := func(config *weensydb.Config) { config.Memory = 32 << 20 }
+	member, format := startMembersWith(t, more, release, "format7/0").Leader(), servedFormat(release)
 	if status := member.Survey(t.Context()); status.Version != format || status.MemoryLimit != 20<<20 {
 		t.Errorf("format %d with a limit of %d bytes, want %d and 20 MiB", status.Version, status.MemoryLimit, format)
 	}
@@ -91,7 +92,7 @@ func TestEvictingMember(t *testing.T) {
 }
 
 func checkEvictingMember(t *testing.T, release string) {
-	member, format := startMembers(t, release, "evicting/0").Leader(), group.MinVersion
+	member, format := startMembers(t, release, "evicting/0").Leader(), servedFormat(release)
 	if status := member.Survey(t.Context()); status.Version != format || status.Eviction != store.EvictExpiring {
 		t.Errorf("format %d with the policy %v, want %d and expiring", status.Version, status.Eviction, format)
 	}
@@ -109,7 +110,7 @@ func TestShards(t *testing.T) {
 }
 
 func checkShards(t *testing.T, release string) {
-	format := group.MinVersion
+	format := servedFormat(release)
 	c := startMembers(t, release, "shards/0", "shards/1")
 	status := c.AwaitBalance()
 	if first, second := status.Shards[0], status.Shards[1]; status.Version != format || first.Slots != 8153 || second.Slots != 8231 {
@@ -142,14 +143,15 @@ func checkShardsBackup(t *testing.T, release string) {
 
 // startMembers starts a directory of each shard. They move to free ports, and find each other there.
 func startMembers(t *testing.T, release string, names ...string) *clustertest.Cluster {
-	return startMembersWith(t, 16<<20, release, names...)
+	return startMembersWith(t, func(*weensydb.Config) {}, release, names...)
 }
 
-// startMembersWith is startMembers for the fixtures of nodes with so much memory.
-func startMembersWith(t *testing.T, memory int64, release string, names ...string) *clustertest.Cluster {
+// startMembersWith is startMembers for the fixtures that need other settings.
+func startMembersWith(t *testing.T, adjust func(*weensydb.Config), release string, names ...string) *clustertest.Cluster {
 	c := clustertest.New(t, func(config *weensydb.Config) {
 		config.Now, config.Elapsed, config.MaxItemSize = now, noTimeElapsed, 64<<10
-		config.Memory = memory // as in the fixture, or slots move to the shard that first reports more
+		config.Memory = 16 << 20 // as in the fixture, or slots move to the shard that first reports more
+		adjust(config)
 	})
 	c.ElectionTimeout = clustertest.Calm
 	c.Key = loadKey(t, release)

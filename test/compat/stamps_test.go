@@ -22,8 +22,8 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-// TestLastReleaseAndNotes goes back from a single server with stamped writes.
-func TestLastReleaseAndNotes(t *testing.T) {
+// TestRelease070AndNotes goes back to 0.7.0 from a single server with stamped writes.
+func TestRelease070AndNotes(t *testing.T) {
 	testutil.SoakOnly(t)
 	m := newMixedCluster(t, version9) // It only runs the proxy.
 	released := m.released
@@ -89,7 +89,7 @@ func (c *counter) count(ctx context.Context, t *testing.T) {
 	}
 	defer conn.Close()
 	for in := bufio.NewReader(conn); ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		conn.SetDeadline(time.Now().Add(2 * timeout))
+		conn.SetDeadline(time.Now().Add(testutil.Timeout))
 		fmt.Fprintf(conn, "incr %s 1\r\n", c.key) // The read reports a failure.
 		reply, _ := in.ReadString('\n')
 		value, err := strconv.Atoi(strings.TrimSpace(reply))
@@ -141,15 +141,15 @@ func (all counters) await(t *testing.T) (failures int64) {
 // never upgraded.
 func TestUpgradeWithProxies(t *testing.T) {
 	testutil.SoakOnly(t)
-	for name, shards := range map[string][]int{"replicas": {0, 0, 0}, "shards": {0, 1}} {
-		t.Run(name, func(t *testing.T) {
-			if name == "shards" {
-				testutil.SoakOnly(t)
-			}
-			m := newMixedCluster(t, version9)
-			t.Parallel()
-			m.upgradeWithProxies(shards)
-		})
+	for _, from := range []predecessor{fromLast, from070} {
+		for name, shards := range map[string][]int{"replicas": {0, 0, 0}, "shards": {0, 1}} {
+			t.Run(name+" of "+from.number, func(t *testing.T) {
+				m := newMixedCluster(t, from.commit)
+				m.from = from
+				t.Parallel()
+				m.upgradeWithProxies(shards)
+			})
+		}
 	}
 }
 
@@ -195,7 +195,9 @@ func (m *mixedCluster) upgradeWithProxies(shards []int) {
 	run(t, "", current, "backup", backup, "--server", leader.memcache)
 	checkTranscript(t, leader.memcache, "> snapshot\nSNAPSHOT ...")
 	leader.process.Kill()
-	wantRefusal(t, "newer than this version supports", m.released, leader.args...) // Its snapshot has notes.
+	if !group.Supports(m.from.format, group.Stamps) {
+		wantRefusal(t, "newer than this version supports", m.released, leader.args...) // Its snapshot has notes.
+	}
 	m.start(leader, current)
 	if after := await(); after != before || status.Version != group.MaxVersion {
 		t.Errorf("in format %d, the crash has failed %d writes", status.Version, after-before)

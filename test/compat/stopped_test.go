@@ -21,19 +21,15 @@ func TestUpgradeWithAllNodesStopped(t *testing.T) {
 	for _, c := range []struct {
 		name, commit string
 		shards       []int // of each node
-		quick        bool  // it also runs in CI
 	}{
-		{"0.2.0", version2, []int{0, 0, 0}, true},
-		{"0.3.0 with shards", version4, []int{0, 1}, false},
-		{"0.4.0", version6, []int{0, 0, 0}, false},
-		{"0.5.0", version7, []int{0, 0, 0}, false},
-		{"0.6.0", version8, []int{0, 0, 0}, false},
-		{"0.6.0 with shards", version8, []int{0, 1}, true},
+		{"0.2.0", version2, []int{0, 0, 0}},
+		{"0.3.0 with shards", version4, []int{0, 1}},
+		{"0.4.0", version6, []int{0, 0, 0}},
+		{"0.5.0", version7, []int{0, 0, 0}},
+		{"0.6.0", version8, []int{0, 0, 0}},
+		{"0.6.0 with shards", version8, []int{0, 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if !c.quick {
-				testutil.SoakOnly(t)
-			}
 			m := newMixedCluster(t, c.commit)
 			t.Parallel()
 			m.found(m.released, c.shards)

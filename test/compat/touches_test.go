@@ -63,7 +63,7 @@ func TestReleasesRefuseShortTouches(t *testing.T) {
 		serve := command(program, "serve", "--dir", dir, "--weensy=", "--memcache=127.0.0.1:0")
 		serve.Stderr = &output
 		must(t, serve.Start())
-		defer time.AfterFunc(timeout, func() { serve.Process.Kill() }).Stop()
+		defer time.AfterFunc(testutil.Timeout, func() { serve.Process.Kill() }).Stop()
 		if err := serve.Wait(); err == nil || !strings.Contains(output.String(), "control has version 3") {
 			t.Errorf("the release ends with %v: %s", err, &output)
 		}

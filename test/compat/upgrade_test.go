@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,56 +26,95 @@ import (
 	"weensydb/internal/wire"
 )
 
-// TestUpgrade upgrades a cluster of 0.7.0 node by node, rolls it back, upgrades it again and switches its format,
-// while the Go client of that release uses it. The new nodes run with --lease-reads. It needs SIGTERM, and so Unix.
+// A predecessor is a release from which a cluster upgrades node by node.
+type predecessor struct {
+	commit, number string
+	format         int // the newest that it supports
+}
+
+var (
+	fromLast = predecessor{lastRelease, lastReleaseNumber, lastReleaseFormat}
+
+	// from070 tests the code for leaders in formats before group.MinVersion, and for nodes that lack a newer format.
+	from070 = predecessor{version9, "0.7.0", 9}
+)
+
+// isOutdated reports whether the release lacks the newest format.
+func (p predecessor) isOutdated() bool { return p.format < group.MaxVersion }
+
+// TestUpgrade upgrades a cluster node by node and switches its format, while the Go client of its release uses it.
+// The new nodes run with --lease-reads. It needs SIGTERM, and so Unix.
 func TestUpgrade(t *testing.T) {
-	testutil.SoakOnly(t)
 	t.Parallel()
+	t.Run("short", func(t *testing.T) {
+		m := startUpgrade(t, fromLast, lastRelease, lastReleaseFormat, []int{0, 0, 0})
+		for _, n := range m.nodes[1:] {
+			m.start(n, m.released)
+		}
+		m.check()
+		m.roll(current)
+		m.switchFormat()
+	})
+
+	// These cases also join nodes of both programs, roll the cluster back, and upgrade it again.
 	for _, c := range []struct {
-		name    string
-		founder string // the release whose format the cluster still has
-		format  int
-		shards  []int // of each node
-		quick   bool  // it also runs in CI
+		name        string
+		from        predecessor
+		founder     string // the release whose format the cluster still has
+		format      int
+		shards      []int // of each node
+		killLeaders bool
 	}{
-		{"format 9", version9, 9, []int{0, 0, 0}, false},
-		{"format 9 with shards", version9, 9, []int{0, 1}, true},
-		{"format 2", version2, 2, []int{0, 0, 0}, true},
-		{"format 4 with shards", version4, 4, []int{0, 1}, false},
-		{"format 8", version8, 8, []int{0, 0, 0}, false},
+		{"format 10", fromLast, version10, 10, []int{0, 0, 0}, true},
+		{"format 10 with shards", fromLast, version10, 10, []int{0, 1}, false},
+		{"format 9", fromLast, version9, 9, []int{0, 0, 0}, false},
+		{"0.7.0 in format 9", from070, version9, 9, []int{0, 0, 0}, true},
+		{"0.7.0 in format 9 with shards", from070, version9, 9, []int{0, 1}, false},
+		{"0.7.0 in format 2", from070, version2, 2, []int{0, 0, 0}, false},
+		{"0.7.0 in format 4 with shards", from070, version4, 4, []int{0, 1}, false},
+		{"0.7.0 in format 8", from070, version8, 8, []int{0, 0, 0}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if !c.quick {
-				testutil.SoakOnly(t)
-			}
-			m := newMixedCluster(t, version9)
-			founder := testutil.BuildRelease(t, c.founder)
-			client := testutil.BuildWithRelease(t, version9, "testdata/released_client.go")
-			t.Parallel() // after the builds, which the cases share
-			m.format = c.format
-			m.found(founder, c.shards)
-			m.startClient(client)
+			testutil.SoakOnly(t)
+			m := startUpgrade(t, c.from, c.founder, c.format, c.shards)
 			m.joinMixed()
-			if c.name == "format 9" {
+			if c.killLeaders {
 				m.killLeaders()
 			}
 			for _, program := range []string{m.released, current, m.released, current} {
 				m.roll(program)
 			}
 			m.switchFormat()
-			m.refuseReleasedNodes()
+			if c.from.isOutdated() {
+				m.refuseReleasedNodes()
+			}
 		})
 	}
+}
+
+// startUpgrade makes the test parallel, and starts the first node and the client of a cluster. The release founder
+// creates it in a format.
+func startUpgrade(t *testing.T, from predecessor, founder string, format int, shards []int) *mixedCluster {
+	m := newMixedCluster(t, from.commit)
+	m.from, m.format = from, format
+	founderProgram := testutil.BuildRelease(t, founder)
+	client := testutil.BuildWithRelease(t, from.commit, "testdata/released_client.go")
+	t.Parallel() // after the builds, which the cases share
+	m.found(founderProgram, shards)
+	m.startClient(client)
+	return m
 }
 
 // A mixedCluster is a cluster whose nodes run either of two programs.
 type mixedCluster struct {
 	t             *testing.T
 	released, key string
-	format        int // that shard 0 must have now
+	from          predecessor // describes released in an upgrade
+	format        int         // that shard 0 must have now
 	nodes         []*node
 	sharded       bool            // each node is a shard of its own
 	client        *testutil.Child // testdata/released_client.go, or nil
+	token         string          // of the lock "held"
 	stored        string          // a transcript that reads all items
 	log           *os.File        // of all processes
 	checks        int             // each has left an item and a message
@@ -111,7 +151,10 @@ func (m *mixedCluster) found(founder string, shards []int) {
 		m.nodes = append(m.nodes, n)
 	}
 	m.start(m.nodes[0], m.released)
-	checkTranscript(t, m.nodes[0].memcache, "> lock held 3600000\nLOCKED 1 ...")
+	reply := clitest.Ask(t, m.nodes[0].memcache, "lock held 3600000")
+	if _, err := fmt.Sscanf(reply, "LOCKED %s", &m.token); err != nil {
+		t.Fatalf("lock gets %q", reply)
+	}
 	if m.sharded {
 		m.admin(m.released, m.nodes[0], "shard", "enable")
 	}
@@ -122,7 +165,7 @@ func (m *mixedCluster) startClient(program string) {
 	for _, n := range m.nodes {
 		addrs = append(addrs, n.memcache)
 	}
-	m.client = m.spawn(program, strings.Join(addrs, ","))
+	m.client = m.spawn(program, strings.Join(addrs, ","), testutil.Timeout.String())
 	m.awaitClient()
 }
 
@@ -212,19 +255,21 @@ func (m *mixedCluster) wantFormat() {
 	}
 }
 
-// leadReleasedNodes runs while only the leader of shard 0 is new. It has raised an old format, but "cluster upgrade"
-// must not switch any shard, so that the rollback still works.
+// leadReleasedNodes runs while only the leader of shard 0 is new. It has raised an old format. "cluster upgrade"
+// must not switch any shard to a format that the release lacks, so that the rollback still works.
 func (m *mixedCluster) leadReleasedNodes(leader *node) {
-	m.format = group.MinVersion
+	m.format = max(m.format, group.MinVersion)
 	m.wantFormat()
 	checkTranscript(m.t, leader.memcache, "> reserve jobs 1000 0 id\nEMPTY")
-	testutil.Eventually(m.t, "a warning of a released node", func() bool { // its answer to the survey may be late
-		result := clitest.Invoke(m.t, "", "cluster", "upgrade", "--cluster", m.nodes[1].peer, "--cluster-key", m.key, "--timeout", timeout.String())
+	testutil.Eventually(m.t, "a warning if the release lacks a format", func() bool { // a node may answer late
+		result := clitest.Invoke(m.t, "", "cluster", "upgrade", "--cluster", m.nodes[1].peer, "--cluster-key", m.key,
+			"--timeout", testutil.Timeout.String())
 		if result.Code != 0 {
 			m.t.Fatalf("cluster upgrade has failed: %s", result.Stderr)
 		}
-		return strings.Contains(result.Stderr, "still runs 0.7.0")
+		return strings.Contains(result.Stderr, "still runs "+m.from.number) == m.from.isOutdated()
 	})
+	m.format = m.from.format
 	m.admin(m.released, leader, "upgrade")
 	m.awaitActivity(leader)
 	if m.sharded {
@@ -233,7 +278,9 @@ func (m *mixedCluster) leadReleasedNodes(leader *node) {
 	testutil.Eventually(m.t, "the leader finds its followers healthy", func() bool {
 		return clitest.Invoke(m.t, "", "health", "--server", leader.memcache).Code == 0
 	})
-	token := 100_000 * m.checks // the log position skips ahead to it
+	first, err := strconv.Atoi(m.token)
+	must(m.t, err)
+	token := first + 100_000*m.checks // the log position skips ahead to it
 	run(m.t, fmt.Sprintf(`{"key":"imported%d","value":"v","cas":%[1]d}`, token), current, "import", "--server", leader.memcache)
 	m.stored += fmt.Sprintf("> gets imported%d\nVALUE imported%[1]d 0 1 %[1]d\nv\nEND\n", token)
 }
@@ -246,9 +293,11 @@ func (m *mixedCluster) switchFormat() {
 	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
 	m.admin(current, last, "evict", "expiring")
 	m.stop(last)
-	refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
-	if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
-		t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
+	if m.from.isOutdated() {
+		refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
+		if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
+			t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
+		}
 	}
 	m.start(last, current)
 	m.check()
@@ -263,7 +312,7 @@ func (m *mixedCluster) switchFormat() {
 	for i := range m.checks {
 		checkTranscript(t, last.memcache, fmt.Sprintf("> recv box\nMESSAGE box 3 ...\n%03d", i))
 	}
-	checkTranscript(t, last.memcache, "> recv box\nEMPTY\n> unlock held 1\nUNLOCKED")
+	checkTranscript(t, last.memcache, "> recv box\nEMPTY\n> unlock held "+m.token+"\nUNLOCKED")
 }
 
 func hasUsedLease(n admin.NodeStatus) bool { return n.LeaseReads > 0 }
@@ -301,7 +350,7 @@ func (m *mixedCluster) check() {
 	m.checks++
 	m.checkProxy(writer)
 	for _, n := range m.nodes {
-		checkTranscript(m.t, n.memcache, m.stored+"> locks held\nLOCK held 1 ...\nEND")
+		checkTranscript(m.t, n.memcache, m.stored+"> locks held\nLOCK held "+m.token+" ...\nEND")
 		keys := clitest.Invoke(m.t, "", "keys", "item", "--server", n.memcache)
 		if strings.Count(keys.Stdout, "\n") != m.checks {
 			m.t.Fatalf("keys through %s: %+v, want %d", n.memcache, keys, m.checks)
@@ -314,7 +363,7 @@ func (m *mixedCluster) check() {
 func (m *mixedCluster) checkOrder(n *node) {
 	m.t.Helper()
 	ctx := m.t.Context()
-	cl, err := client.Open(client.Config{Addr: n.memcache, Conns: 1, Timeout: clitest.Patience})
+	cl, err := client.Open(client.Config{Addr: n.memcache, Conns: 1, Timeout: testutil.Timeout})
 	testutil.Must(m.t, err)
 	defer cl.Close()
 	testutil.Must(m.t, cl.SetMulti(ctx, map[string][]byte{"o:1": []byte("a"), "o:2": []byte("b"), "o:3": []byte("c"), "o:4": nil}))
@@ -384,7 +433,7 @@ func (m *mixedCluster) spawn(program string, args ...string) *testutil.Child {
 // admin runs a subcommand of "weensydb cluster" against a node.
 func (m *mixedCluster) admin(program string, n *node, args ...string) {
 	m.t.Helper()
-	args = append(args, "--cluster", n.peer, "--cluster-key", m.key, "--timeout", timeout.String())
+	args = append(args, "--cluster", n.peer, "--cluster-key", m.key, "--timeout", testutil.Timeout.String())
 	run(m.t, "", program, append([]string{"cluster"}, args...)...)
 }
 

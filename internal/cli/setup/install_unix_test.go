@@ -383,7 +383,8 @@ func TestPackageDefaults(t *testing.T) {
 func TestPackageDefaultsOfEveryRelease(t *testing.T) {
 	testutil.NeedTools(t, "git")
 	for path, releases := range map[string]string{
-		configPath: "e19f093 72421ec 8fb56d22 5c415246 6a2167a0 11e1b9e5", archiveEnvPath: "5c415246 6a2167a0 11e1b9e5",
+		configPath:     "e19f093 72421ec 8fb56d22 5c415246 6a2167a0 11e1b9e5 650c6618",
+		archiveEnvPath: "5c415246 6a2167a0 11e1b9e5 650c6618",
 	} {
 		for commit := range strings.FieldsSeq(releases) {
 			text, err := exec.Command("git", "show", commit+":deploy/debian/"+filepath.Base(path)).Output()

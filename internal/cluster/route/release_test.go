@@ -10,10 +10,10 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestQueryOfLaterReleases is TestQueryFormat for versions 0.4.0 to 0.7.0. testdata/COMMIT.txt has the
+// TestQueryOfLaterReleases is TestQueryFormat for versions 0.4.0 to 0.8.0. testdata/COMMIT.txt has the
 // fields that a release added, with their values in the encoded query.
 func TestQueryOfLaterReleases(t *testing.T) {
-	for _, commit := range []string{"8fb56d22", "5c415246", "6a2167a0", "11e1b9e5"} {
+	for _, commit := range []string{"8fb56d22", "5c415246", "6a2167a0", "11e1b9e5", "650c6618"} {
 		t.Run(commit, func(t *testing.T) { checkQueryOf(t, commit) })
 	}
 }

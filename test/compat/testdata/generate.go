@@ -20,10 +20,10 @@ import (
 
 var ctx = context.Background()
 
-// These are set by generate2.go to generate7.go, which earlier releases cannot compile.
+// These are set by generate2.go to generate8.go, which earlier releases cannot compile.
 var (
 	version2, version4, version6, version7 func(workload string)
-	version8, version9                     func()
+	version8, version9, version10          func()
 )
 
 func main() {
@@ -47,6 +47,9 @@ func main() {
 	}
 	if version9 != nil {
 		version9()
+	}
+	if version10 != nil {
+		version10()
 	}
 	archive := zip.NewWriter(os.Stdout)
 	check(archive.AddFS(os.DirFS(".")))

@@ -1,5 +1,5 @@
-// This program is built with the Go client of a release. Its argument is a list of addresses. It
-// increments counters, each in another way, and exits with an error if one has a wrong value. For each
+// This program is built with the Go client of a release. Its arguments are a list of addresses and a timeout.
+// It increments counters, each in another way, and exits with an error if one has a wrong value. For each
 // line of input it completes a round without a failed call, and prints how many calls have failed so far.
 package main
 
@@ -32,8 +32,11 @@ type counter struct {
 }
 
 func main() {
-	var err error
-	db, err = client.Open(client.Config{Addr: os.Args[1], Timeout: 30 * time.Second})
+	timeout, err := time.ParseDuration(os.Args[2])
+	if err != nil {
+		log.Fatal(err)
+	}
+	db, err = client.Open(client.Config{Addr: os.Args[1], Timeout: timeout})
 	if err != nil {
 		log.Fatal(err)
 	}

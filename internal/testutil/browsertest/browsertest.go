@@ -24,9 +24,6 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// timeout is how long a busy machine may need for anything that a page does.
-const timeout = 2 * time.Minute
-
 var screenshots = flag.String("screenshots", "", "write screenshots of the pages to this `directory`")
 
 // A Browser is a Chromium process.
@@ -45,12 +42,13 @@ func Start(t testing.TB) Browser {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { // its children may still write there for a moment
-		for deadline := time.Now().Add(timeout); os.RemoveAll(profile) != nil && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(testutil.Timeout); os.RemoveAll(profile) != nil && time.Now().Before(deadline); {
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.UserDataDir(profile), chromedp.DisableGPU,
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		chromedp.WSURLReadTimeout(testutil.Timeout))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // it refuses to have one
 	}
@@ -135,7 +133,7 @@ func (p *Tab) Wait(expression string) {
 	poll := fmt.Sprintf(`new Promise(done => {
 		const end = Date.now() + %d, check = () => (%s) ? done(true) : Date.now() > end ? done(false) : setTimeout(check, 10);
 		check();
-	})`, (timeout * 3 / 4).Milliseconds(), expression)
+	})`, (testutil.Timeout * 3 / 4).Milliseconds(), expression)
 	if !Result(p, chromedp.Evaluate[bool](poll, chromedp.EvalAwaitPromise)) {
 		text := Result(p, chromedp.Evaluate[string](`document.body.innerText`))
 		p.T.Fatalf("timed out waiting for %s\ncomplaints: %.1000q\nthe page ends with: %q", expression, p.Complaints(), text[max(0, len(text)-1000):])
@@ -178,7 +176,7 @@ func (p *Tab) Screenshot(name string) {
 // Result runs an action and returns its result.
 func Result[T any](p *Tab, action chromedp.Action[T]) T {
 	p.T.Helper()
-	ctx, cancel := context.WithTimeout(p.Context, timeout)
+	ctx, cancel := context.WithTimeout(p.Context, testutil.Timeout)
 	defer cancel()
 	value, err := chromedp.Run(ctx, action)
 	if err != nil {

@@ -21,10 +21,25 @@ import (
 // TestMain of a package that compares replies with literal positions and tokens.
 func StartAtZero() { wal.StartPosition = func(time.Time) uint64 { return 0 } }
 
-// Open opens a database until the test ends.
+// WithLongTimeouts replaces the default timeouts of a database, which a busy machine can exceed. Those that
+// close a connection outlast the test, so that they cannot end a wait for another cause.
+func WithLongTimeouts(c weensydb.Config) weensydb.Config {
+	if inVirtualTime() {
+		return c
+	}
+	c.RequestTimeout = cmp.Or(c.RequestTimeout, time.Hour)
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, time.Hour)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, testutil.Timeout)
+	return c
+}
+
+// inVirtualTime reports whether the caller is in a testing/synctest bubble, whose clock starts in the year 2000.
+func inVirtualTime() bool { return time.Now().Year() < 2020 }
+
+// Open opens a database until the test ends. It applies WithLongTimeouts.
 func Open(t testing.TB, config weensydb.Config) *weensydb.DB {
 	t.Helper()
-	db, err := weensydb.Open(config)
+	db, err := weensydb.Open(WithLongTimeouts(config))
 	testutil.Must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return db
@@ -46,13 +61,31 @@ func OpenUnsynced(t testing.TB, c weensydb.Config) *weensydb.DB {
 	return Open(t, c)
 }
 
-// Connect opens a client until the test ends.
+// Connect opens a client until the test ends. In real time, its default timeout is testutil.Timeout.
 func Connect(t testing.TB, config client.Config) *client.Client {
 	t.Helper()
+	if !inVirtualTime() {
+		config.Timeout = cmp.Or(config.Timeout, testutil.Timeout)
+	}
 	db, err := client.Open(config)
 	testutil.Must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return db
+}
+
+// InTime runs a step that the server may end after limit. A step that fails sooner ends the test. One that
+// fails later was delayed by the machine, and is repeated.
+func InTime(t testing.TB, limit time.Duration, step func() error) {
+	t.Helper()
+	testutil.Retry(t, func() error {
+		t.Helper()
+		began := time.Now()
+		err := step()
+		if took := time.Since(began); err != nil && took < limit {
+			t.Fatalf("after only %v: %v", took, err)
+		}
+		return err
+	})
 }
 
 // A Server is a database in a child process, which can be killed and started again.
@@ -68,10 +101,10 @@ func ServerMain() { serverRole.Main(serve) }
 
 // serve ends when its standard input does, which also happens when the test dies.
 func serve(s Server) error {
-	db, err := weensydb.Open(weensydb.Config{
+	db, err := weensydb.Open(WithLongTimeouts(weensydb.Config{
 		Memcache: []string{s.Addr}, Dir: s.Dir, Memory: 32 << 20, MaxItemSize: 256 << 10, SegmentSize: 1 << 20,
 		Logger: slog.New(slog.DiscardHandler),
-	})
+	}))
 	if err != nil {
 		return err
 	}

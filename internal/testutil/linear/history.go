@@ -9,14 +9,15 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/testutil"
 )
 
 // CheckLimit is how long the checker may search one group's history. It takes
 // milliseconds: a history that is so large that it takes longer is a defect.
-const CheckLimit = 60 * time.Second
+const CheckLimit = testutil.Timeout
 
 // never is the return time of a request that may still take effect at any time.
 const never = math.MaxInt64

@@ -203,7 +203,7 @@ func TestPreparedTransactionsFollowTheirKeys(t *testing.T) {
 	prepare("mixed", "set shared:k 0 0 1\r\nx\r\nget a:k\r\n")
 	b.ask(t, "prepared\r\ncommit mixed\r\nabort mixed\r\n", "END\r\n"+denied+denied)
 
-	token := strings.Fields(a.firstLine(t, "lock a:lock 60000\r\n"))[1]
+	token := strings.Fields(a.firstLine(t, "lock a:lock 3600000\r\n"))[1]
 	prepare("fenced", "fence a:lock "+token+"\r\nset shared:f 0 0 1\r\nx\r\n")
 	prepare("common", "set shared:c 0 0 1\r\nx\r\n")
 	b.ask(t, "abort fenced\r\nabort common\r\nprepared\r\n", denied+"OK\r\nEND\r\n")

@@ -134,7 +134,7 @@ func TestBinarySessionInAnyWeather(t *testing.T) {
 	testutil.Heavy(t)
 	t.Parallel()
 	first := testutil.Seed(t)
-	for seed := first; seed != first+60; seed++ {
+	for seed := first; seed != first+testutil.Pick[uint64](20, 60); seed++ {
 		checkBinaryWeather(t, someBinaryRequests(rand.New(rand.NewPCG(seed, 0))), seed*7919)
 	}
 }

@@ -115,7 +115,7 @@ func serveTorn(t *testing.T, torn store.Op) addresses {
 	t.Helper()
 	const maxItemSize = 1 << 20
 	arena := store.NewArena(64<<20, maxItemSize)
-	settings := config.Settings{Memory: 256 << 20, MaxItemSize: maxItemSize, RequestTimeout: longWait, WriteTimeout: longWait}
+	settings := config.Settings{Memory: 256 << 20, MaxItemSize: maxItemSize, RequestTimeout: time.Hour, WriteTimeout: time.Hour}
 	resolved := settings.Resolve()
 	resolved.Threads = stormClients
 	s := server.New(server.Config{

@@ -76,7 +76,7 @@ func TestBusyLog(t *testing.T) {
 // TestSlowLogIsNotIdle: who waits for a reply, since the log is slow, does not idle.
 func TestSlowLogIsNotIdle(t *testing.T) {
 	for timeout := 200 * time.Millisecond; !checkSlowLogIsNotIdle(t, timeout); timeout *= 2 {
-		if timeout > 10*time.Second {
+		if timeout > testutil.Timeout {
 			t.Fatal("the request was never executed")
 		}
 	}

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -26,6 +28,7 @@ var (
 type comparison struct {
 	ours, theirs *side
 	matched      map[string]bool // names of the differences that were met
+	clock        *conn           // to theirs; opened by withinASecond
 }
 
 func newComparison(t *testing.T) *comparison {
@@ -49,6 +52,35 @@ func newComparison(t *testing.T) *comparison {
 func (c *comparison) reset() {
 	c.ours.names, c.theirs.names = names{}, names{}
 	c.step(request{text: "flush_all\r\n"}, nil)
+}
+
+// withinASecond runs a comparison on empty sides, and returns its error. Each side has its own clock, so a
+// comparison that fails while one of them advances by a second is repeated.
+func (c *comparison) withinASecond(t *testing.T, compare func() error) (err error) {
+	if c.clock == nil {
+		c.clock = dial(t, c.theirs.addr)
+	}
+	testutil.Poll(func() bool {
+		began, second := time.Now(), statOf(t, c.clock, "time")
+		c.reset()
+		if err = compare(); err == nil {
+			return true
+		}
+		c.ours.close()
+		c.theirs.close()
+		return statOf(t, c.clock, "time") == second && time.Since(began) < time.Second
+	})
+	return err
+}
+
+// play compares the requests of a scene up to the first difference.
+func (c *comparison) play(scene []request) error {
+	for _, r := range scene {
+		if goOn, err := c.step(r, nil); !goOn || err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // step asks both sides and says whether the stream can go on: not after an
@@ -103,15 +135,8 @@ func TestDifferentialHandmade(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, scene := range scenes {
-			c.reset()
-			for _, r := range scene {
-				goOn, err := c.step(r, nil)
-				if err != nil {
-					t.Errorf("%s: %v", file, err)
-				}
-				if !goOn {
-					break
-				}
+			if err := c.withinASecond(t, func() error { return c.play(scene) }); err != nil {
+				t.Errorf("%s: %v", file, err)
 			}
 		}
 	}
@@ -145,10 +170,9 @@ func TestDifferentialCatches(t *testing.T) {
 	} {
 		t.Run(d.name, func(t *testing.T) {
 			c := newComparison(t)
-			for _, text := range []string{d.before, d.request} {
-				if _, err := c.step(request{text: text}, nil); err != nil {
-					t.Fatalf("unspoilt: %v", err)
-				}
+			scene := []request{{text: d.before}, {text: d.request}}
+			if err := c.withinASecond(t, func() error { return c.play(scene) }); err != nil {
+				t.Fatalf("unspoilt: %v", err)
 			}
 			c.step(request{text: "delete k\r\n" + d.before}, nil)
 			c.ours.spoil = d.spoil
@@ -222,26 +246,35 @@ func TestDifferentialRandom(t *testing.T) {
 	c := newComparison(t)
 	failures := 0
 	for i := range *streams {
-		g := newGenerator(rand.New(rand.NewPCG(s, uint64(i))), i)
-		c.reset()
-		var before []string // the requests since both sides were in the same state for sure
-		for n := 0; n < 60; n++ {
-			r := g.request(len(c.ours.names))
-			goOn, err := c.step(r, g.cuts(len(r.text)))
-			if err != nil {
-				t.Errorf("stream %d, request %d: %v\n after %s", i, n, err, strings.Join(before, "\n       "))
-				if failures++; failures == 10 {
-					t.FailNow()
-				}
-			}
-			before = append(before, strconv.Quote(shorten(r.text)))
-			if !goOn || err != nil {
-				g.otherKeys()
-				c.reset()
-				before = nil
+		err := c.withinASecond(t, func() error {
+			return c.playRandom(newGenerator(rand.New(rand.NewPCG(s, uint64(i))), i))
+		})
+		if err != nil {
+			t.Errorf("stream %d, %v", i, err)
+			if failures++; failures == 10 {
+				t.FailNow()
 			}
 		}
 	}
+}
+
+// playRandom compares random requests up to the first difference.
+func (c *comparison) playRandom(g *generator) error {
+	var before []string // the requests since both sides were in the same state for sure
+	for n := range 60 {
+		r := g.request(len(c.ours.names))
+		goOn, err := c.step(r, g.cuts(len(r.text)))
+		if err != nil {
+			return fmt.Errorf("request %d: %w\n after %s", n, err, strings.Join(before, "\n       "))
+		}
+		before = append(before, strconv.Quote(shorten(r.text)))
+		if !goOn {
+			g.otherKeys()
+			c.reset()
+			before = nil
+		}
+	}
+	return nil
 }
 
 // TestDifferentialPipelined compares random streams that are sent at once, cut
@@ -261,16 +294,22 @@ func TestDifferentialPipelined(t *testing.T) {
 			bytes += len(r.text)
 		}
 		cuts := g.cuts(bytes)
-		a, err := c.ours.stream(requests, cuts)
+		err := c.withinASecond(t, func() error {
+			a, err := c.ours.stream(requests, cuts)
+			if err != nil {
+				t.Fatalf("stream %d: ours: %v", i, err)
+			}
+			b, err := c.theirs.stream(requests, cuts)
+			if err != nil {
+				t.Fatalf("stream %d: theirs: %v", i, err)
+			}
+			if !sameAnswer(a, b) {
+				return errors.New(firstDifference(requests, a, b))
+			}
+			return nil
+		})
 		if err != nil {
-			t.Fatalf("stream %d: ours: %v", i, err)
-		}
-		b, err := c.theirs.stream(requests, cuts)
-		if err != nil {
-			t.Fatalf("stream %d: theirs: %v", i, err)
-		}
-		if !sameAnswer(a, b) {
-			t.Fatalf("stream %d: %s", i, firstDifference(requests, a, b))
+			t.Fatalf("stream %d: %v", i, err)
 		}
 	}
 }

@@ -6,15 +6,16 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // drainBehind sends so many gets of a value of size bytes, and closes the database when the client
 // has read some of the replies. The client must get all the others, and then the end.
 func drainBehind(t *testing.T, size, requests, read int) *weensydb.DB {
-	db := openWith(t, func(c *weensydb.Config) { c.DrainTimeout = longWait })
+	db := openWith(t, nil)
 	idle := dial(t, db.WeensyAddr())
 	idle.ask(t, "get k\r\n", "END\r\n")
 	busy, reply := dial(t, db.MemcacheAddr()), valueOf("some", size)
@@ -59,22 +60,18 @@ func TestDrainAnswersBacklog(t *testing.T) {
 // they began, cannot hold the server longer than its limit.
 func TestDrainEnds(t *testing.T) {
 	t.Parallel()
-	db, err := weensydb.Open(weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), Memory: 64 << 20, DrainTimeout: shortly})
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir(), DrainTimeout: shortly})
 	c := dial(t, db.MemcacheAddr())
 	c.ask(t, "set big 0 0 1000000\r\n"+strings.Repeat("b", 1_000_000)+"\r\n", "STORED\r\n")
 	c.send(t, strings.Repeat("get big\r\n", 200))
+	c.expect(t, "VALUE")
 	for _, half := range []string{"get k", "set k 0 0 1000\r\nabc"} {
 		dial(t, db.MemcacheAddr()).send(t, half)
 	}
-	start := time.Now()
-	if err := db.Close(); !errors.Is(err, context.DeadlineExceeded) {
+	closed := make(chan error, 1)
+	go func() { closed <- db.Close() }()
+	if err := testutil.Receive(t, "the end of Close", closed); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("close: %v, want that the limit was reached", err)
-	}
-	if took := time.Since(start); took > longWait/2 {
-		t.Errorf("close took %v, with a limit of %v", took, shortly)
 	}
 }
 

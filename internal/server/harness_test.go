@@ -3,6 +3,7 @@ package server_test
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"runtime/debug"
@@ -11,6 +12,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/linear"
 )
 
@@ -23,17 +25,16 @@ func newSeed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seed) }
 func openWith(t testing.TB, adjust func(*weensydb.Config)) *weensydb.DB {
 	t.Helper()
 	config := weensydb.Config{
-		Weensy:       []string{"127.0.0.1:0"},
-		Memcache:     []string{"127.0.0.1:0"},
-		Dir:          t.TempDir(),
-		Memory:       64 << 20,
-		DrainTimeout: 5 * time.Second,
-		Security:     overTLS.server,
+		Weensy:   []string{"127.0.0.1:0"},
+		Memcache: []string{"127.0.0.1:0"},
+		Dir:      t.TempDir(),
+		Memory:   64 << 20,
+		Security: overTLS.server,
 	}
 	if adjust != nil {
 		adjust(&config)
 	}
-	db, err := open(config)
+	db, err := open(dbtest.WithLongTimeouts(config))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,6 +120,18 @@ func (c *conn) ask(t testing.TB, request, want string) {
 	t.Helper()
 	c.send(t, request)
 	c.expect(t, want)
+}
+
+// try is like ask, but returns an error. Any goroutine may call it.
+func (c *conn) try(request, want string) error {
+	c.extend()
+	if _, err := io.WriteString(c, request); err != nil {
+		return fmt.Errorf("send %.60q: %w", request, err)
+	}
+	if got, err := c.take(len(want)); got != want {
+		return fmt.Errorf("got %.200q (%v), want %.200q", got, err, want)
+	}
+	return nil
 }
 
 var readLine = linear.ReadLine

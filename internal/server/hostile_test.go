@@ -23,10 +23,6 @@ const (
 	bigValues     = 16
 	bigSize       = 1_000_000
 
-	// healthyLimit is how long a healthy client's request may take among them.
-	// It is no measure of speed, only far less than for ever.
-	healthyLimit = 25 * time.Second
-
 	// memoryPerClient is what both ends of a connection may take beyond what
 	// Config.Memory bounds: two goroutines of each end with their stacks, small
 	// buffers, and the buffer with which a client of this test reads. In bytes.
@@ -257,7 +253,7 @@ func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 	more := 30 // rounds to go once all are in place
 	rounds := 0
 	start := time.Now()
-	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool {
+	longest, err := stayHealthy(db.MemcacheAddr(), longWait, func() bool {
 		select {
 		case <-inPlace:
 			more--
@@ -302,10 +298,10 @@ func TestPipelinesYield(t *testing.T) {
 	db := openAtRest(t, func(*weensydb.Config) {})
 	defer watchdog(longWait)()
 	before := holds()
-	crowd := gather(t, 8, kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
+	crowd := gather(t, testutil.Pick(4, 8), kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
 	crowd.begun.Wait()
 	rounds := 0
-	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool { rounds++; return rounds > 20 })
+	longest, err := stayHealthy(db.MemcacheAddr(), longWait, func() bool { rounds++; return rounds > testutil.Pick(5, 20) })
 	t.Logf("the longest request took %v", longest)
 	if err != nil {
 		t.Error(err)

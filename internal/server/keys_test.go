@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
+
 	"weensydb"
 )
 
 // A long search shows that it continues, and keeps its prefix while more requests arrive.
 func TestKeysOfARarePrefix(t *testing.T) {
-	if testing.Short() {
-		t.Skip("70,000 writes take too long with the race detector or lockcheck")
-	}
+	testutil.Heavy(t)
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.Memory, c.Durability = 256<<20, weensydb.DurabilityNone })
 	c := dial(t, db.MemcacheAddr())

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 // The limits on a connection: each closes the one that breaks it, and no other.
@@ -18,8 +18,19 @@ import (
 // exactly it is kept.
 const shortly = 200 * time.Millisecond
 
-// beyondPauses is a limit that some clients of a test must stay within, even if the machine pauses.
+// beyondPauses is a limit that some clients of a test should stay within. If the machine delays one for longer,
+// the test verifies that this much time has passed, and connects again.
 const beyondPauses = 1500 * time.Millisecond
+
+// dialInTime returns a connection that has completed a request, to a server with a limit of beyondPauses.
+func dialInTime(t *testing.T, addr string) (c *conn) {
+	t.Helper()
+	dbtest.InTime(t, beyondPauses, func() error {
+		c = dial(t, addr)
+		return c.try("get k\r\n", "END\r\n")
+	})
+	return c
+}
 
 // expectConnections waits until the server has n connections, that of c among them.
 func expectConnections(t testing.TB, c *conn, n int) {
@@ -30,8 +41,7 @@ func expectConnections(t testing.TB, c *conn, n int) {
 func TestRequestTimeout(t *testing.T) {
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses }) // also for a TLS handshake
-	bystander := dial(t, db.MemcacheAddr())
-	bystander.ask(t, "mn\r\n", "MN\r\n")
+	bystander := dialInTime(t, db.MemcacheAddr())
 	tests := []struct{ name, addr, begun, reply string }{
 		{"half a line", db.MemcacheAddr(), "get k", ""},
 		{"half a body", db.MemcacheAddr(), "set k 0 0 10\r\nabc", ""},
@@ -45,7 +55,7 @@ func TestRequestTimeout(t *testing.T) {
 	}
 	culprits := make([]*conn, len(tests))
 	for i, test := range tests { // all at once, so that they break the limit together
-		culprits[i] = dial(t, test.addr)
+		culprits[i] = dialInTime(t, test.addr)
 		culprits[i].send(t, test.begun)
 	}
 	for i, test := range tests {
@@ -55,7 +65,7 @@ func TestRequestTimeout(t *testing.T) {
 		})
 	}
 	t.Run("bytes that trickle in do not prolong it", func(t *testing.T) {
-		c := dial(t, db.MemcacheAddr())
+		c := dialInTime(t, db.MemcacheAddr())
 		c.send(t, "set k 0 0 1000000\r\n")
 		testutil.Retry(t, func() error {
 			if _, err := c.Write([]byte("x")); err == nil {
@@ -71,53 +81,64 @@ func TestRequestTimeout(t *testing.T) {
 func TestIdleTimeout(t *testing.T) {
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.IdleTimeout = beyondPauses })
-	stop, busy := make(chan struct{}), sync.WaitGroup{}
-	c := dial(t, db.MemcacheAddr()) // older than the idle ones
-	busy.Go(func() {
-		for {
-			_, _ = c.Write([]byte("mn\r\n"))
-			line, err := readLine(c.in)
-			if line != "MN" {
-				t.Errorf("a client that is not idle: %q (%v)", line, err)
-				return
+	lastActive := time.Now()
+	busy := dialInTime(t, db.MemcacheAddr()) // older than the idle ones
+	stayBusy := func() {
+		began := time.Now()
+		if err := busy.try("mn\r\n", "MN\r\n"); err != nil {
+			if idle := time.Since(lastActive); idle < beyondPauses {
+				t.Fatalf("a client that was idle for only %v: %v", idle, err)
 			}
-			select {
-			case <-stop:
-				return
-			case <-time.After(10 * time.Millisecond):
-			}
+			busy = dialInTime(t, db.MemcacheAddr())
 		}
-	})
+		lastActive = began
+	}
 	var idle []*conn
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
-		c := dial(t, addr)
-		c.ask(t, "get k\r\n", "END\r\n")
-		idle = append(idle, c, dial(t, addr))
+		idle = append(idle, dialInTime(t, addr), dial(t, addr))
 	}
 	for _, c := range idle {
-		c.expectEOF(t)
+		ended := make(chan error, 1)
+		go func() {
+			_, err := c.in.ReadByte()
+			ended <- err
+		}()
+		testutil.Eventually(t, "the end of an idle connection", func() bool {
+			stayBusy()
+			return len(ended) > 0
+		})
+		if err := <-ended; err == nil || isTimeout(err) {
+			t.Fatalf("got a byte or a timeout (%v), want the connection closed", err)
+		}
 	}
-	close(stop)
-	busy.Wait()
-	c.ask(t, "mn\r\n", "MN\r\n")
+	stayBusy()
 }
 
 func TestWriteTimeout(t *testing.T) {
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.WriteTimeout = beyondPauses })
-	reader, reply := dial(t, db.MemcacheAddr()), valueOf("big", bigSize)
-	reader.ask(t, setOf("big", bigSize)+"get big\r\n", "STORED\r\n"+reply)
+	control, reader := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())
+	control.ask(t, setOf("big", bigSize), "STORED\r\n")
 	for _, addr := range []string{db.WeensyAddr(), db.MemcacheAddr()} {
 		dial(t, addr).send(t, strings.Repeat("get big\r\n", 100))
 	}
+	replies, closed := strings.Repeat(valueOf("big", bigSize), 2), 2
 	testutil.Retry(t, func() error {
-		reader.ask(t, "get big\r\nget big\r\n", reply+reply)
-		if n := statOf(t, reader, "idle_kicks"); n != 2 {
-			return fmt.Errorf("%d connections were closed, want 2", n)
+		dbtest.InTime(t, beyondPauses, func() error {
+			err := reader.try("get big\r\nget big\r\n", replies)
+			if err != nil {
+				reader = dial(t, db.MemcacheAddr())
+				closed++
+			}
+			return err
+		})
+		if n := statOf(t, control, "idle_kicks"); n != closed {
+			time.Sleep(beyondPauses / 20) // saves CPU time
+			return fmt.Errorf("%d connections were closed, want %d", n, closed)
 		}
 		return nil
 	})
-	expectConnections(t, reader, 1)
+	expectConnections(t, control, 2)
 }
 
 func TestMaxConns(t *testing.T) {

@@ -213,7 +213,7 @@ func TestLockRetry(t *testing.T) {
 
 // TestLockWaitAtStop: a server that stops tells those who wait that it was in vain.
 func TestLockWaitAtStop(t *testing.T) {
-	db := openWith(t, func(c *weensydb.Config) { c.DrainTimeout = longWait })
+	db := openWith(t, nil)
 	holder := dial(t, db.WeensyAddr())
 	holder.send(t, askLock(""))
 	holder.takeLock(t)

@@ -193,7 +193,7 @@ func TestLoginStorm(t *testing.T) {
 	slow := auth.Entry{Name: "slow", Hash: auth.NewHash([]byte("secret"), auth.DefaultCost), Grant: auth.Grant{Rights: auth.Read}}
 	text, _ := os.ReadFile(file)
 	os.WriteFile(file, append(text, slow.String()...), 0o600)
-	db := openSecured(t, weensydb.SecurityFiles{AuthFile: file}, func(c *weensydb.Config) { c.DrainTimeout = longWait })
+	db := openSecured(t, weensydb.SecurityFiles{AuthFile: file}, nil)
 	root := db.as(t, "root")
 
 	const storm = 200

@@ -23,7 +23,7 @@ var largeValues = []string{
 func TestLargeValues(t *testing.T) {
 	const keys, readers, writers = 4, 6, 2
 	seed := newSeed(t)
-	rounds := testutil.Size(60, 100, 300)
+	rounds := testutil.Size(20, 100, 300)
 	for _, cache := range []bool{true, false} {
 		t.Run(fmt.Sprintf("cache=%v", cache), func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) {

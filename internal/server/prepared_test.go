@@ -170,7 +170,7 @@ func TestUnlockWaits(t *testing.T) {
 // TestNoWaitAfterHalfClose: who will send nothing more does not begin to wait either.
 func TestNoWaitAfterHalfClose(t *testing.T) {
 	const held = "SERVER_ERROR key held by a prepared transaction\r\n"
-	db, _ := withHeld(t, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
+	db, _ := withHeld(t, nil)
 	c := dial(t, db.MemcacheAddr())
 	c.send(t, "mg k0\r\nmg k0\r\nbegin\r\nget k0\r\ncommit\r\n")
 	c.Conn.(*net.TCPConn).CloseWrite()

@@ -29,10 +29,15 @@ func (s *secured) repliesTo(t *testing.T, user, requests string) string {
 	return string(replies)
 }
 
+// numberedRequests repeats a request n times. Its format has one verb, for the number.
 func numberedRequests(n int, format string) string {
+	verb := strings.Index(format, "%")
+	end := verb + strings.Index(format[verb:], "d") + 1 // fmt is slow to scan a long value
 	var requests strings.Builder
+	requests.Grow(n * (len(format) + 10))
 	for i := range n {
-		fmt.Fprintf(&requests, format, i)
+		fmt.Fprintf(&requests, format[:end], i)
+		requests.WriteString(format[end:])
 	}
 	return requests.String()
 }
@@ -66,7 +71,7 @@ func TestQuotasProtectTheOtherUser(t *testing.T) {
 				})
 				defer db.Close()
 				db.repliesTo(t, "b", numberedRequests(items, "set b:%d 0 9000"+small))
-				flooded := db.repliesTo(t, "a", numberedRequests(900, c.flood+large))
+				flooded := db.repliesTo(t, "a", numberedRequests(testutil.Pick(600, 900), c.flood+large))
 				try := func(n int, format, success string) {
 					failures += n - strings.Count(db.repliesTo(t, "b", numberedRequests(n, format)), success)
 				}

@@ -78,9 +78,6 @@ func TestWriteAllThenRead(t *testing.T) {
 
 func TestStalledPipelinesAreReset(t *testing.T) {
 	testutil.SoakOnly(t)
-	if testing.Short() {
-		t.Skip("waits for the grace period of ten seconds")
-	}
 	t.Parallel()
 	overTCPAndTLS(t, time.Hour, func(t *testing.T, control *conn, connect func() *conn) {
 		clients := 4*runtime.GOMAXPROCS(0) + 4 // more than there are shares

@@ -279,7 +279,7 @@ func someRequests(d wire.Dialect, random *rand.Rand) string {
 func TestSessionInAnyWeather(t *testing.T) {
 	testutil.Sequential(t)
 	first := testutil.Seed(t)
-	for seed := first; seed != first+200; seed++ {
+	for seed := first; seed != first+testutil.Pick[uint64](60, 200); seed++ {
 		d := wire.Dialect(seed % 2)
 		if err := checkWeather(d, someRequests(d, rand.New(rand.NewPCG(seed, 0))), seed); err != nil {
 			t.Fatalf("seed %d, %v: %v", seed, d, err)

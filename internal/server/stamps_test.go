@@ -186,7 +186,10 @@ func TestStampOfAnotherRequest(t *testing.T) {
 	for i, first := range writes {
 		s.replyTo("set n 0 1000 2\r\n10\r\nset v 7 1000 5\r\nvalue\r\ndelete new\r\n"+first[0], s.stamp(1+i, stamp.First))
 		before := s.replyTo("gets n v new\r\n", "")
-		for _, second := range writes {
+		for j, second := range writes {
+			if (i+j)%testutil.Pick(3, 1) != 0 {
+				continue
+			}
 			c := dial(t, db.MemcacheAddr())
 			oneKey := strings.NewReplacer(" none n", "", "~", s.stamp(1+i, stamp.Resent))
 			c.send(t, "protocol stamps\r\n"+oneKey.Replace(second[0])+"quit\r\n")

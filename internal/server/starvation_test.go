@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,7 +12,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 var stalledClients = flag.Int("stalled", testutil.Pick(16, 40), "stalled clients of each sort in TestStalledClients")
@@ -61,9 +64,7 @@ func stallSorts() []stallSort {
 
 // openForStalls opens a database of 64 MiB in which no timeout ends a stall.
 func openForStalls(t testing.TB) (*weensydb.DB, *conn) {
-	db := openWith(t, func(c *weensydb.Config) {
-		c.Durability, c.RequestTimeout, c.WriteTimeout, c.DrainTimeout = weensydb.DurabilityNone, time.Hour, time.Hour, longWait
-	})
+	db := openWith(t, func(c *weensydb.Config) { c.Durability = weensydb.DurabilityNone })
 	c := dial(t, db.MemcacheAddr())
 	c.ask(t, "lock L 3600000\r\nbegin\r\nget held\r\nprepare t\r\n", "LOCKED 1 3600000 0\r\nOK\r\nQUEUED\r\nEND\r\nPREPARED #2\r\n")
 	c.ask(t, setOf("big", bigSize)+setOf("medium", 20_000)+setOf("small", 100), strings.Repeat("STORED\r\n", 3))
@@ -149,18 +150,17 @@ func TestPromptClientsWait(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) { c.Cache, c.Dir = true, "" })
 			dial(t, db.MemcacheAddr()).ask(t, set, "STORED\r\n")
-			request := []byte(exchange[0])
-			var running sync.WaitGroup
-			for range clients {
-				c := dial(t, db.MemcacheAddr())
-				running.Go(func() {
-					c.Write(request)
-					if got, err := c.take(len(exchange[1])); got != exchange[1] {
-						t.Errorf("got %.100q (%v)", got, err)
-					}
-				})
-			}
-			running.Wait()
+			dbtest.InTime(t, admission.StallGrace, func() error {
+				errs := make([]error, clients)
+				var running sync.WaitGroup
+				for i := range clients {
+					c := dial(t, db.MemcacheAddr())
+					defer c.Close()
+					running.Go(func() { errs[i] = c.try(exchange[0], exchange[1]) })
+				}
+				running.Wait()
+				return errors.Join(errs...)
+			})
 		})
 	}
 }

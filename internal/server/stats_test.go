@@ -201,7 +201,7 @@ func TestSlowLogAndWaits(t *testing.T) {
 	c, receiver, reader := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())
 	c.send(t, "begin\r\nset held 0 0 1\r\nx\r\nprepare tx\r\n")
 	c.rows(t, "prepared")
-	receiver.ask(t, "version\r\ntake box 60000 60000\r\n", "VERSION ")
+	receiver.ask(t, "version\r\ntake box 3600000 3600000\r\n", "VERSION ")
 	reader.ask(t, "mn\r\nmg held\r\n", "MN\r\n")
 	waiting := time.Now()
 	c.ask(t, "recv nothing 100\r\n", "EMPTY\r\n")

@@ -106,7 +106,7 @@ func (*slowLog) Prepared() ([]store.Holding, uint64)               { return nil,
 func (l *slowLog) SetMemory(int64)                                 {}
 
 func testConfig(e Executor) Config {
-	resolved := config.Settings{MaxItemSize: 1 << 10, MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute}.Resolve()
+	resolved := config.Settings{MaxItemSize: 1 << 10, MaxConns: 100, RequestTimeout: time.Hour, WriteTimeout: time.Hour}.Resolve()
 	resolved.Threads = 1
 	resolved.Buffers.SetLimit(1 << 20)
 	return Config{Resolved: resolved, Backend: executorBackend{e}}

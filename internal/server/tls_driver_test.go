@@ -144,7 +144,7 @@ func sealFirstRecord(t *testing.T, suite uint16, keyLog string, content []byte) 
 
 func TestTLSRefusesALongMessageAfterTheHandshake(t *testing.T) {
 	t.Parallel()
-	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
 	sendFirst := func(content string) *conn {
 		var keyLog strings.Builder
 		config := db.tls.Clone()

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/base/sys/tlsinput"
@@ -34,7 +33,7 @@ func TestTLSWithAnUnknownGo(t *testing.T) {
 
 	for _, portable := range []bool{false, true} {
 		server.SetPortable(portable)
-		db := openTLS(t, ca, weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
+		db := openTLS(t, ca, weensydb.SecurityFiles{}, nil)
 		value := strings.Repeat("x", 100_000)
 		db.dial(t, db.MemcacheAddr()).ask(t, "ms k 100000\r\n"+value+"\r\nmg k v\r\n", "HD\r\nVA 100000\r\n"+value+"\r\n")
 

@@ -18,6 +18,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/wire"
 )
 
@@ -208,15 +209,20 @@ func TestHandshakeLimits(t *testing.T) {
 
 func TestTooManyTLSConnections(t *testing.T) {
 	t.Parallel()
-	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.MaxConns = 1 })
-	db.dial(t, db.MemcacheAddr()).ask(t, "mn\r\n", "MN\r\n")
 	const stalled = admission.MaxRefusals - 1 // with one more, the last client could be closed without a reason
-	for range stalled {
-		dial(t, db.MemcacheAddr()).Write([]byte("\x16"))
-	}
-	c := db.dial(t, db.MemcacheAddr())
-	c.SetDeadline(time.Now().Add((stalled - 5) * time.Second)) // an accept loop that waited for handshakes would take a second for each
-	if line, err := readLine(c.in); line != wire.ErrManyConns {
-		t.Errorf("got %q, %v", line, err)
-	}
+	const refusalTime = time.Second           // for the handshake of a refused client
+	ca := certs.NewCA(t)
+	dbtest.InTime(t, refusalTime, func() error {
+		db := openTLS(t, ca, weensydb.SecurityFiles{}, func(c *weensydb.Config) { c.MaxConns = 1 })
+		db.dial(t, db.MemcacheAddr()).ask(t, "mn\r\n", "MN\r\n")
+		for range stalled {
+			dial(t, db.MemcacheAddr()).Write([]byte("\x16"))
+		}
+		c := db.dial(t, db.MemcacheAddr())
+		c.SetDeadline(time.Now().Add(stalled * refusalTime / 2)) // too short for an accept loop that waits for each
+		if line, err := readLine(c.in); line != wire.ErrManyConns {
+			return fmt.Errorf("got %q, %v", line, err)
+		}
+		return nil
+	})
 }

@@ -56,7 +56,7 @@ func TestIdleTransaction(t *testing.T) {
 	value := strings.Repeat("x", 900_000)
 	for range 10 {
 		c := dial(t, db.MemcacheAddr())
-		c.send(t, "begin\r\n"+fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value))
+		fmt.Fprintf(c, "begin\r\nset k 0 0 %d\r\n%s\r\n", len(value), value) // the timeout may end it
 	}
 	slow := dial(t, db.MemcacheAddr())
 	slow.send(t, "begin\r\nset k 0 0 5000\r\n"+value[:5000]+"\r\n")

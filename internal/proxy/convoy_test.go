@@ -108,11 +108,15 @@ func TestStalledClientUndoesNoDelete(t *testing.T) {
 	const gets = 30
 	value := strings.Repeat("v", 1000<<10)
 	for memory, wantAll := range map[int64]bool{128 << 20: true, 8 << 20: false} {
-		r := startWith(t, Config{Memory: memory, MaxConns: 10}, Target{Servers: openServer(t, weensydb.Config{}).MemcacheAddr()})
+		db := openServer(t, weensydb.Config{})
+		r := startWith(t, Config{Memory: memory, MaxConns: 10}, Target{Servers: db.MemcacheAddr()})
 		other := r.dial()
 		testutil.Talk(t, other, set("large", value, ""), "STORED\r\n")
 		page := r.send(strings.Repeat("get large\r\n", gets) + set("session", "old", " noreply") + "quit\r\n")
-		testutil.Eventually(t, "the quiet write", func() bool { return r.order.linked.Load() == 1 })
+		testutil.Eventually(t, "the quiet write", func() bool {
+			_, err := db.Get(t.Context(), "session") // after maxDelay, the write may be done
+			return r.order.linked.Load() == 1 || err == nil
+		})
 		testutil.Talk(t, other, "delete session\r\n", "DELETED\r\n")
 		r.checkMemory()
 

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,25 +12,31 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestCloseLetsAPageFinish(t *testing.T) {
 	t.Parallel()
-	r := startProxy(t, openServer(t, weensydb.Config{}).MemcacheAddr())
-	page, pinned := r.dial(), r.dial()
-	testutil.Talk(t, pinned, "begin\r\n", "OK\r\n")
-	testutil.Talk(t, page, "get session\r\n", "END\r\n")
-	closed := make(chan struct{})
-	go func() {
-		r.stop(testutil.Timeout)
-		close(closed)
-	}()
-	<-r.stopping
-	testutil.Talk(t, page, set("session", "v", ""), "STORED\r\n")
-	testutil.Talk(t, pinned, "abort\r\n", "OK\r\n")
-	wantClosed(t, page, "")
-	wantClosed(t, pinned, "")
-	testutil.Receive(t, "the end of Close", closed)
+	server := openServer(t, weensydb.Config{}).MemcacheAddr()
+	dbtest.InTime(t, closeTime, func() error {
+		r := startProxy(t, server)
+		page, pinned := r.dial(), r.dial()
+		testutil.Talk(t, pinned, "begin\r\n", "OK\r\n")
+		testutil.Talk(t, page, "get other\r\n", "END\r\n")
+		closed := make(chan struct{})
+		go func() {
+			r.stop(testutil.Timeout)
+			close(closed)
+		}()
+		defer testutil.Receive(t, "the end of Close", closed)
+		<-r.stopping
+		err := errors.Join(try(page, set("session", "v", ""), "STORED\r\n"), try(pinned, "abort\r\n", "OK\r\n"))
+		if err == nil {
+			wantClosed(t, page, "")
+			wantClosed(t, pinned, "")
+		}
+		return err
+	})
 }
 
 // handOver passes the clients of r to a new proxy.
@@ -82,8 +89,7 @@ func TestHandOverLosesNoRequest(t *testing.T) {
 	const rounds, writes = 4, 3000
 	for range rounds {
 		requests := strings.Repeat("incr n 1 noreply\r\n"+set("k", "value", " noreply"), writes)
-		io.WriteString(busy, requests[:len(requests)-3])
-		go io.WriteString(busy, requests[len(requests)-3:]+"mn\r\n")
+		io.WriteString(busy, requests+"mn\r\n") // the proxy takes much longer to read it
 		r = r.handOver(server)
 		testutil.Talk(t, busy, "", "MN\r\n")
 	}

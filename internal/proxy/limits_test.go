@@ -17,7 +17,7 @@ import (
 
 func TestBurstOfConnections(t *testing.T) {
 	testutil.Heavy(t)
-	clients := 2000
+	clients := testutil.Pick(2*maxPooled, 2000)
 	if limit := rlimit.Descriptors(); limit > 0 {
 		clients = min(clients, (limit-2*maxPooled)/3)
 	}

@@ -102,6 +102,16 @@ func hit(key, value string) string {
 	return fmt.Sprintf("VALUE %s 0 %d\r\n%s\r\n", key, len(value), value)
 }
 
+// try is like testutil.Talk, but returns an error.
+func try(conn net.Conn, send, want string) error {
+	io.WriteString(conn, send)
+	got := make([]byte, len(want))
+	if n, err := io.ReadFull(conn, got); string(got[:n]) != want {
+		return fmt.Errorf("%q is answered with %q (%v), want %q", send, got[:n], err, want)
+	}
+	return nil
+}
+
 // wantClosed checks that conn ends after the text want.
 func wantClosed(t *testing.T, conn net.Conn, want string) {
 	t.Helper()

@@ -58,8 +58,11 @@ var tokens = regexp.MustCompile(`(?m)^((?:VALUE|ITEM) \S+ \d+ \d+) \d+`)
 
 func (p *pair) compare(t *testing.T, input string) {
 	t.Helper()
-	normalized := func(addr string) string {
-		replies := converse(t, addr, input, p.random)
+	proxied, direct := converse(t, p.proxy.addr, input, p.random), converse(t, p.direct, input, p.random)
+	if proxied == direct && input[0] != requestMagic {
+		return // the regular expression is slow
+	}
+	normalized := func(replies string) string {
 		if input[0] != requestMagic {
 			return tokens.ReplaceAllString(replies, "$1")
 		}
@@ -70,7 +73,7 @@ func (p *pair) compare(t *testing.T, input string) {
 		}
 		return packet.Replies(packets...)
 	}
-	if got, want := normalized(p.proxy.addr), normalized(p.direct); got != want {
+	if got, want := normalized(proxied), normalized(direct); got != want {
 		same := 0
 		for same < min(len(got), len(want)) && got[same] == want[same] {
 			same++

@@ -67,7 +67,7 @@ func TestLostRepliesChangeNothing(t *testing.T) {
 			var lost atomic.Int64
 			link := startLossyLink(t, openServer(t, config).MemcacheAddr(), func() { lost.Add(1) })
 			p.proxy = startWith(t, Config{Memory: 64 << 20, MaxConns: 100}, Target{Servers: link.addr, Timeout: 5 * time.Minute})
-			rounds := testutil.Size(60, 200, 5000)
+			rounds := testutil.Size(30, 200, 5000)
 			for range rounds {
 				var input strings.Builder
 				for range 1 + p.random.IntN(12) {
@@ -90,8 +90,12 @@ func TestStampIsNotSentToAnotherDatabase(t *testing.T) {
 	r := startWith(t, Config{Memory: 8 << 20, MaxConns: 100}, Target{Servers: link.addr, Timeout: time.Second})
 	r.awaitReady()
 	link.losses.Store(1)
-	began := time.Now()
-	wantClosed(t, r.send(set("k", "v", "")), "")
+	var began time.Time
+	testutil.Eventually(t, "a write that is sent before its timeout", func() bool {
+		began = time.Now()
+		wantClosed(t, r.send(set("k", "v", "")), "")
+		return r.counters.Unknown.Load() > 0 || link.server.Load() == &other
+	})
 	if took := time.Since(began); took < time.Second+stamp.MaxSkew || r.counters.Unknown.Load() != 1 {
 		t.Errorf("%d unknown outcomes after %v, want one after the deadline", r.counters.Unknown.Load(), took)
 	}

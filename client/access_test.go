@@ -152,7 +152,7 @@ func TestOpenIsRejected(t *testing.T) {
 	for item := range plain.All(t.Context(), "") {
 		t.Errorf("a login has stored the item %q", item.Key)
 	}
-	if _, err := client.Open(client.Config{Addr: s.MemcacheAddr()}); !strings.Contains(fmt.Sprint(err), "set Config.TLS") {
+	if _, err := client.Open(client.Config{Timeout: longWait, Addr: s.MemcacheAddr()}); !strings.Contains(fmt.Sprint(err), "set Config.TLS") {
 		t.Errorf("without TLS: %v", err)
 	}
 	for _, c := range []client.Config{{Addr: "unix:/s", TLS: new(tls.Config)}, {Addr: ":1", User: "a", Password: "b\r\nflush_all"}} {

@@ -209,7 +209,7 @@ func TestLeasesAcrossFailover(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cl := openClient(t, c.MemcacheAddrs())
 		mutex, election, box := cl.Mutex("m"), cl.Election("e"), cl.Mailbox("b")
-		mutex.TTL, election.TTL, box.Lease = longWait, longWait, longWait
+		mutex.TTL, election.TTL, box.Lease = time.Hour, time.Hour, time.Hour
 		held, err := mutex.Lock(ctx)
 		must(t, err)
 		elected, err := election.Campaign(ctx, []byte("first"))

@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/base/version"
 	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/simnet"
 	"weensydb/internal/wire"
 )
 
@@ -26,6 +27,29 @@ type talk func(in *bufio.Reader, out io.Writer) error
 // serveTalk lets speak answer every connection until the test ends.
 func serveTalk(t testing.TB, speak talk) (addr string) {
 	return testutil.Serve(t, func(c net.Conn) { speak(bufio.NewReader(c), c) })
+}
+
+// simulateTalk is serveTalk for a testing/synctest bubble.
+func simulateTalk(t *testing.T, speak talk) (addr string) {
+	network := simnet.New(1)
+	t.Cleanup(network.Close)
+	server := network.NewHost().Start()
+	t.Cleanup(server.Kill)
+	listener, err := server.Listen(":11211")
+	must(t, err)
+	go func() {
+		for {
+			c, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go func() {
+				defer c.Close()
+				speak(bufio.NewReader(c), c)
+			}()
+		}
+	}()
+	return listener.Addr().String()
 }
 
 // greeted is a talk that begins as a WeensyDB server does.

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
+	"weensydb/internal/testutil"
 )
 
 // A modelEvent happens at one step of a run. A step is a request to the cache, or a load.
@@ -337,7 +338,8 @@ func (r modelRun) check(t *testing.T) {
 // TestFetchModel injects each event at each step, also with a failure of the next step, and then
 // random combinations with several callers.
 func TestFetchModel(t *testing.T) {
-	const steps, randomRuns, seed = 7, 1000, 54
+	const steps, seed = 7, 54
+	randomRuns := testutil.Pick(200, 1000)
 	var bases, runs []modelRun
 	for _, start := range modelStarts {
 		for _, kind := range []string{"direct", "wrapped", "fake"} {

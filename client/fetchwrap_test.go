@@ -179,14 +179,14 @@ func TestFetchLeavesOtherKeysAlone(t *testing.T) {
 	shared := onlyGet(db, prefix("default:"))
 	for _, wrapper := range []client.Cache{fallback(db, onlyGet(db, prefix("a:")), shared), shared, detached(shared)} {
 		for _, value := range []string{`"shared"`, "{"} {
-			must(t, db.Set(ctx, "default:k", []byte(value), client.TTL(time.Minute)))
+			must(t, db.Set(ctx, "default:k", []byte(value), client.TTL(30*time.Minute)))
 			must(t, errOf(client.Fetch(ctx, wrapper, "k", 0, returning("a"), client.ServeStale(time.Hour), client.LoadIfUndecodable())))
 			if item, err := db.Get(ctx, "default:k"); string(item.Value) != value {
 				t.Errorf("the shared item is %q, %v, want %q", item.Value, err, value)
 			}
 		}
 	}
-	must(t, db.Set(ctx, t.Name(), []byte(`"shared"`), client.TTL(time.Minute)))
+	must(t, db.Set(ctx, t.Name(), []byte(`"shared"`), client.TTL(30*time.Minute)))
 	stale := []client.FetchOption{client.ServeStale(time.Hour)}
 	(&fetchTest{T: t, db: fallback(db, prefixedInGet(db, "a:"), db), options: stale}).want("a", returning("a"))
 	(&fetchTest{T: t, db: db}).want("shared", failing)
@@ -291,7 +291,7 @@ func TestFetchThroughAWrapperWithFlags(t *testing.T) {
 func TestFetchAfterAnotherCallersPlaceholder(t *testing.T) {
 	t.Parallel()
 	db, gets := dbtest.Open(t, weensydb.Config{Cache: true}), 0
-	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(time.Minute)))
+	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(30*time.Minute)))
 	shared := getting{db, func(ctx context.Context, key string) (client.Item, error) {
 		if gets++; gets == 2 {
 			defer db.Delete(ctx, key)
@@ -303,7 +303,7 @@ func TestFetchAfterAnotherCallersPlaceholder(t *testing.T) {
 
 	// Without a tenant's key, the waiter's value is cached.
 	gets = 0
-	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(time.Minute)))
+	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(30*time.Minute)))
 	(&fetchTest{T: t, db: shared}).want("b", returning("b"))
 	(&fetchTest{T: t, db: db}).want("b", failing)
 }
@@ -421,7 +421,7 @@ func remembering(db client.Cache) client.Cache {
 func TestFetchOfARememberedStaleItem(t *testing.T) {
 	t.Parallel()
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
-	must(t, db.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(time.Minute)))
+	must(t, db.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(30*time.Minute)))
 	f := &fetchTest{T: t, db: remembering(db), options: []client.FetchOption{client.ServeStale(time.Hour)}}
 	f.want("new", returning("new"))
 	f.want("newer", returning("newer")) // it learns that its copy is outdated
@@ -466,17 +466,15 @@ func TestFetchOfARememberedPlaceholder(t *testing.T) {
 	t.Parallel()
 	f := &fetchTest{T: t, db: remembering(dbtest.Open(t, weensydb.Config{Cache: true}))}
 	f.want("a", func(ctx context.Context) (string, error) { return "a", errOf(f.db.Get(ctx, t.Name())) })
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	must(t, errOf(f.fetch(ctx, returning("b"))))
+	must(t, errOf(f.fetch(t.Context(), returning("b"))))
 }
 
 func TestFetchReloadsIfReadsUseAnotherClient(t *testing.T) {
 	t.Parallel()
 	addr := startFleetServer(t, "127.0.0.1:0", nil).MemcacheAddr()
 	reader, writer := openClient(t, addr), openClient(t, addr)
-	f := &fetchTest{T: t, db: getting{writer, reader.Get}, options: []client.FetchOption{client.ServeStale(time.Minute)}}
-	must(t, writer.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(30*time.Second)))
+	f := &fetchTest{T: t, db: getting{writer, reader.Get}, options: []client.FetchOption{client.ServeStale(2 * time.Hour)}}
+	must(t, writer.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(time.Hour)))
 	f.want("new", returning("new"))
 	f.want("new", failing)
 }

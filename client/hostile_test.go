@@ -187,12 +187,12 @@ func TestReplyLimits(t *testing.T) {
 		{dump, "KEY " + strings.Repeat("k", 251) + " 1\r\n", wire.ErrReply},
 		{dump, huge, wire.ErrReplyLength},
 	} {
-		cl := openInTime(t, Config{Addr: serveTalk(t, greeted(after(c.reply))), Conns: 1})
+		cl := openInTime(t, Config{Timeout: longWait, Addr: serveTalk(t, greeted(after(c.reply))), Conns: 1})
 		if err := c.call(cl); !errors.Is(err, c.want) {
 			t.Errorf("%.40q: got %v, want %v", c.reply, err, c.want)
 		}
 	}
-	if _, err := Open(Config{Addr: serveTalk(t, after(huge))}); !errors.Is(err, wire.ErrReplyLength) {
+	if _, err := Open(Config{Timeout: longWait, Addr: serveTalk(t, after(huge))}); !errors.Is(err, wire.ErrReplyLength) {
 		t.Errorf("a value in the greeting: %v", err)
 	}
 	trickle := func(_ *bufio.Reader, out io.Writer) (err error) {

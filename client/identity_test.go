@@ -123,7 +123,7 @@ func TestOpenRefusesSeparateServers(t *testing.T) {
 		t.Error("two caches have one identity")
 	}
 	testutil.Eventually(t, "a refusal", func() bool { // after a pause, one may not have answered in time
-		cl, err := client.Open(client.Config{Addr: a.MemcacheAddr() + "," + b.MemcacheAddr()})
+		cl, err := client.Open(client.Config{Timeout: longWait, Addr: a.MemcacheAddr() + "," + b.MemcacheAddr()})
 		if err == nil {
 			cl.Close()
 		}

@@ -1,9 +1,11 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -49,21 +51,24 @@ func TestJobs(t *testing.T) {
 	}
 }
 
-// TestJobsInCluster keeps the keys on another shard than the mailboxes.
+// TestJobsInCluster keeps the keys on another shard than the mailboxes. A plain run uses one route for each check.
 func TestJobsInCluster(t *testing.T) {
 	testutil.Heavy(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 3)
-		for via, addr := range map[string]string{
-			"follower": c.FollowerOf(0).Config.Memcache[0],
-			"shard":    c.LeaderOf(1).Config.Memcache[0],
-			"all":      c.MemcacheAddrs(),
-		} {
-			db := openClient(t, addr)
-			for name, check := range jobChecks {
-				t.Log(via, name)
-				check(t, db, via+name, c.KeyOn(1, via+name))
+		routes := []struct{ via, addr string }{
+			{"follower", c.FollowerOf(0).Config.Memcache[0]},
+			{"shard", c.LeaderOf(1).Config.Memcache[0]},
+			{"all", c.MemcacheAddrs()},
+		}
+		for i, route := range routes {
+			db := openClient(t, route.addr)
+			for j, name := range slices.Sorted(maps.Keys(jobChecks)) {
+				if testutil.Full() || j%len(routes) == i {
+					t.Log(route.via, name)
+					jobChecks[name](t, db, route.via+name, c.KeyOn(1, route.via+name))
+				}
 			}
 		}
 	})
@@ -94,7 +99,9 @@ func wantJob(t *testing.T, box *client.Mailbox, body string, deliveries int) *cl
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), longWait)
 	defer cancel()
-	m, err := box.Take(ctx)
+	taker := *box
+	taker.Lease = cmp.Or(box.Lease, time.Hour) // the default would end within a later wait
+	m, err := taker.Take(ctx)
 	must(t, err)
 	if string(m.Body) != body || m.Deliveries != deliveries {
 		t.Fatalf("delivery %d of %.20q, want delivery %d of %.20q", m.Deliveries, m.Body, deliveries, body)

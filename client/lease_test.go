@@ -51,9 +51,10 @@ func TestClocksPartInTheWait(t *testing.T) {
 	must(t, err)
 	_, err = db.Mutex("a").Lock(t.Context())
 	must(t, err)
-	if !isLost(second) {
-		t.Error("somebody else holds the lock, and Lost is not closed")
+	if left := time.Until(second.Deadline()); left > 0 {
+		t.Errorf("somebody else holds the lock, and the deadline is %v ahead", left)
 	}
+	waitLost(t, second)
 }
 
 func TestWaitDoesNotShortenTheLeaseOfAMessage(t *testing.T) {

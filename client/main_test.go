@@ -30,7 +30,7 @@ var must = testutil.Must
 // openServer opens a database with a listener until the test ends.
 func openServer(t testing.TB) *weensydb.DB {
 	t.Helper()
-	return openServerWith(t, weensydb.Config{Memory: 256 << 20, DrainTimeout: longWait})
+	return openServerWith(t, weensydb.Config{Memory: 256 << 20})
 }
 
 // openServerWith is openServer with other settings.
@@ -38,7 +38,7 @@ func openServerWith(t testing.TB, c weensydb.Config) *weensydb.DB {
 	t.Helper()
 	c.Memcache, c.Weensy = []string{"127.0.0.1:0"}, []string{"127.0.0.1:0"}
 	c.Dir, c.Durability = t.TempDir(), "none"
-	db, err := weensydb.Open(c)
+	db, err := weensydb.Open(dbtest.WithLongTimeouts(c))
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	return db

@@ -52,7 +52,7 @@ func queueCalls(t *testing.T, cl *Client, n int, do func(i int) error) []chan er
 
 // TestOneWrite: what many goroutines ask at the same time goes out together.
 func TestOneWrite(t *testing.T) {
-	cl := newClient(Config{Addr: serveTalk(t, greeted(echo(func() {})))}.withDefaults())
+	cl := newClient(Config{Timeout: longWait, Addr: serveTalk(t, greeted(echo(func() {})))}.withDefaults())
 	ends := queueCalls(t, cl, 100, func(i int) error {
 		item, err := cl.Get(t.Context(), fmt.Sprint(i))
 		if err == nil && string(item.Value) != fmt.Sprint(i) {
@@ -89,7 +89,7 @@ func acknowledge(in *bufio.Reader, out io.Writer) error {
 // was sent goes over the next one; of any other the outcome is unknown.
 func TestBrokenWrite(t *testing.T) {
 	t.Parallel()
-	cl := newClient(Config{Addr: serveTalk(t, greeted(acknowledge))}.withDefaults())
+	cl := newClient(Config{Timeout: longWait, Addr: serveTalk(t, greeted(acknowledge))}.withDefaults())
 	const request = len("ms 0 0\r\n\r\n")
 	ends := queueCalls(t, cl, 4, func(i int) error { return cl.Set(t.Context(), fmt.Sprint(i), nil) })
 	broken, metered := pipelineTo(t, cl)

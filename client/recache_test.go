@@ -77,36 +77,38 @@ func TestFailedLoadKeepsUnreadValue(t *testing.T) {
 func TestCloseFinishesARelease(t *testing.T) {
 	t.Parallel()
 	for _, fleet := range []bool{false, true} {
-		ctx, cancel := context.WithCancel(t.Context())
-		closing := make(chan struct{})
-		var released atomic.Bool
-		c := Config{Timeout: longWait, Addr: serveTalk(t, greeted(eachLine(func(line string) string {
-			switch {
-			case strings.HasPrefix(line, "mg "):
-				cancel()
-				<-closing
-				return "VA 0 f0 c7 t11 W\r\n\r\n"
-			case strings.HasPrefix(line, "ms "):
-				released.Store(true)
-				return "HD\r\n"
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			closing := make(chan struct{})
+			var released atomic.Bool
+			c := Config{Timeout: longWait, Addr: simulateTalk(t, greeted(eachLine(func(line string) string {
+				switch {
+				case strings.HasPrefix(line, "mg "):
+					cancel()
+					<-closing
+					return "VA 0 f0 c7 t11 W\r\n\r\n"
+				case strings.HasPrefix(line, "ms "):
+					released.Store(true)
+					return "HD\r\n"
+				}
+				return ""
+			})))}
+			var db Cache
+			var err error
+			if fleet {
+				db, err = OpenFleet(c)
+			} else {
+				db, err = Open(c)
 			}
-			return ""
-		})))}
-		var db Cache
-		var err error
-		if fleet {
-			db, err = OpenFleet(c)
-		} else {
-			db, err = Open(c)
-		}
-		must(t, err)
-		if _, err := Fetch(ctx, db, "k", 0, func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
-		}
-		close(closing)
-		if must(t, db.Close()); !released.Load() {
-			t.Errorf("%T has left the claim behind", db)
-		}
+			must(t, err)
+			if _, err := Fetch(ctx, db, "k", 0, func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, context.Canceled) {
+				t.Errorf("got %v", err)
+			}
+			close(closing)
+			if must(t, db.Close()); !released.Load() {
+				t.Errorf("%T has left the claim behind", db)
+			}
+		})
 	}
 }
 

@@ -216,7 +216,7 @@ func TestStampsBeginAfterUpgrade(t *testing.T) {
 		}
 		return line
 	})
-	_, err := client.Open(client.Config{Addr: addr, ExactlyOnce: true})
+	_, err := client.Open(client.Config{Timeout: longWait, Addr: addr, ExactlyOnce: true})
 	wantCause(t, err, client.ErrOldFormat, "weensydb cluster upgrade")
 	cl := openWith(t, client.Config{Addr: addr, Conns: 1})
 	if must(t, cl.Set(t.Context(), "k", nil)); stamped.Load() {
@@ -295,6 +295,6 @@ func TestFullDatabase(t *testing.T) {
 
 func TestExactlyOnceRefusesCache(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true})
-	_, err := client.Open(client.Config{Addr: db.MemcacheAddr(), ExactlyOnce: true})
+	_, err := client.Open(client.Config{Timeout: longWait, Addr: db.MemcacheAddr(), ExactlyOnce: true})
 	wantCause(t, err, client.ErrNoLog, "Config.ExactlyOnce: the server is a cache")
 }

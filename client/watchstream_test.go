@@ -10,14 +10,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/wire"
 )
 
-// scriptedWatch returns a client of a server that answers requests[n] with replies[n].
-func scriptedWatch(t *testing.T, timeout time.Duration, requests, replies []string) *Client {
-	addr := serveTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
+// scriptedWatch returns a client of a server that answers requests[n] with replies[n]. It needs a synctest bubble.
+func scriptedWatch(t *testing.T, requests, replies []string) *Client {
+	addr := simulateTalk(t, greeted(func(in *bufio.Reader, out io.Writer) error {
 		line, err := in.ReadString('\n')
 		if i := slices.Index(requests, strings.TrimSpace(line)); i >= 0 {
 			io.WriteString(out, replies[i])
@@ -27,32 +28,28 @@ func scriptedWatch(t *testing.T, timeout time.Duration, requests, replies []stri
 		_, err = io.Copy(io.Discard, in)
 		return err
 	}))
-	cl := newClient(Config{Addr: addr, Timeout: timeout}.withDefaults())
+	cl := newClient(Config{Addr: addr, Timeout: longWait}.withDefaults())
 	t.Cleanup(func() { cl.Close() })
 	return cl
 }
 
 func TestWatchResumesAfterSilenceOrALastLine(t *testing.T) {
-	defer func(d time.Duration) { watchSilence = d }(watchSilence)
-	watchSilence = 0
-	cl := scriptedWatch(t, 100*time.Millisecond,
-		[]string{"watch all after 1", "watch all after 3", "watch all after 4"},
-		[]string{
-			"WATCHING 1\r\nPROGRESS 3\r\nEVENT 4 2\r\nFLUSH\r\n",
-			"WATCHING 3\r\nEVENT 4 2\r\nFLUSH\r\nDELETE k\r\nSTOPPED 4 slow\r\n",
-			wire.ErrCompacted + "\r\n",
-		})
-	var got []string
-	for got == nil { // on a busy machine, the start can exceed the timeout
+	synctest.Test(t, func(t *testing.T) {
+		cl := scriptedWatch(t,
+			[]string{"watch all after 1", "watch all after 3", "watch all after 4"},
+			[]string{
+				"WATCHING 1\r\nPROGRESS 3\r\nEVENT 4 2\r\nFLUSH\r\n",
+				"WATCHING 3\r\nEVENT 4 2\r\nFLUSH\r\nDELETE k\r\nSTOPPED 4 slow\r\n",
+				wire.ErrCompacted + "\r\n",
+			})
+		var got []string
 		for event, err := range cl.Watch(t.Context(), "", After(1)) {
-			if got != nil || !errors.Is(err, context.DeadlineExceeded) {
-				got = append(got, fmt.Sprint(event.Position, len(event.Changes), errors.Is(err, ErrCompacted)))
-			}
+			got = append(got, fmt.Sprint(event.Position, len(event.Changes), errors.Is(err, ErrCompacted)))
 		}
-	}
-	if want := []string{"1 0 false", "3 0 false", "4 2 false", "0 0 true"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+		if want := []string{"1 0 false", "3 0 false", "4 2 false", "0 0 true"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 var invalidWatches = map[string]string{
@@ -67,28 +64,32 @@ var invalidWatches = map[string]string{
 }
 
 func TestWatchRefusesInvalidReplies(t *testing.T) {
-	for name, reply := range invalidWatches {
-		for event, err := range scriptedWatch(t, longWait, []string{"watch all after 5"}, []string{reply}).Watch(t.Context(), "", After(5)) {
-			if len(event.Changes) > 0 || err != nil && !errors.Is(err, wire.ErrReply) && !errors.Is(err, wire.ErrReplyLength) {
-				t.Errorf("%s: %+v, %v", name, event, err)
+	synctest.Test(t, func(t *testing.T) {
+		for name, reply := range invalidWatches {
+			for event, err := range scriptedWatch(t, []string{"watch all after 5"}, []string{reply}).Watch(t.Context(), "", After(5)) {
+				if len(event.Changes) > 0 || err != nil && !errors.Is(err, wire.ErrReply) && !errors.Is(err, wire.ErrReplyLength) {
+					t.Errorf("%s: %+v, %v", name, event, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestWatchFailsToStart(t *testing.T) {
-	unreachable := newClient(Config{Addr: "unix:" + t.TempDir() + "/none", Timeout: 20 * time.Millisecond}.withDefaults())
-	defer unreachable.Close()
-	for want, cl := range map[string]*Client{
-		context.DeadlineExceeded.Error(): unreachable,
-		"does not support watch":         scriptedWatch(t, longWait, []string{"watch all"}, []string{"ERROR\r\n"}),
-	} {
-		for _, err := range cl.Watch(t.Context(), "") {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("got %v, want %q", err, want)
+	synctest.Test(t, func(t *testing.T) {
+		unreachable := newClient(Config{Addr: "unix:" + t.TempDir() + "/none", Timeout: 20 * time.Millisecond}.withDefaults())
+		defer unreachable.Close()
+		for want, cl := range map[string]*Client{
+			context.DeadlineExceeded.Error(): unreachable,
+			"does not support watch":         scriptedWatch(t, []string{"watch all"}, []string{"ERROR\r\n"}),
+		} {
+			for _, err := range cl.Watch(t.Context(), "") {
+				if err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("got %v, want %q", err, want)
+				}
 			}
 		}
-	}
+	})
 }
 
 // A replay is a connection that delivers fixed input.

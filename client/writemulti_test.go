@@ -46,7 +46,7 @@ func TestExactlyOnceNeedsSupport(t *testing.T) {
 		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\n")
 		return silence(in, out)
 	}
-	if _, err := Open(Config{ExactlyOnce: true, Addr: serveTalk(t, memcached)}); !errors.Is(err, errors.ErrUnsupported) {
+	if _, err := Open(Config{Timeout: longWait, ExactlyOnce: true, Addr: serveTalk(t, memcached)}); !errors.Is(err, errors.ErrUnsupported) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 
 	"weensydb/internal/testutil"
 )
@@ -24,7 +25,10 @@ func (r *roundRobin) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 func (r *roundRobin) LookupHost(context.Context, string) ([]string, error) { return nil, nil }
 
-func TestNewConnectionsFollowTheConfirmedOne(t *testing.T) {
+// Virtual time stands still during a dial, so the confirmation does not expire.
+func TestNewConnectionsFollowTheConfirmedOne(t *testing.T) { synctest.Test(t, checkConfirmedAddress) }
+
+func checkConfirmedAddress(t *testing.T) {
 	first, second := testutil.Listen(t), testutil.Listen(t)
 	names := &roundRobin{addrs: []string{first.Addr().String(), second.Addr().String()}}
 	tracker := Options{Network: names}.Track("db:1", testutil.Timeout)
@@ -51,7 +55,7 @@ func TestNewConnectionsFollowTheConfirmedOne(t *testing.T) {
 	want(first)
 
 	first.Close()
-	connect() // It fails, unless the confirmation has expired.
+	connect() // It fails.
 	names.dials = 1
 	want(second)
 }

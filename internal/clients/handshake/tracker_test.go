@@ -84,9 +84,16 @@ func TestChoose(t *testing.T) {
 	if _, err := choose(t, Options{}, time.Hour, dead, testutil.ReserveAddr(t)); !isRefused(err) {
 		t.Errorf("all nodes down: %v", err)
 	}
-	if _, err := choose(t, Options{}, 200*time.Millisecond, dead, lost); err == nil || !strings.Contains(err.Error(), "no leader") {
-		t.Errorf("no leader: %v", err)
-	}
+	testutil.Retry(t, func() error { // the timeout can pass before the node has answered
+		_, err := choose(t, Options{}, 200*time.Millisecond, dead, lost)
+		if err == nil {
+			t.Fatal("a node without a leader was chosen")
+		}
+		if !strings.Contains(err.Error(), "no leader") {
+			return err
+		}
+		return nil
+	})
 }
 
 func TestWrongPasswordIsFinal(t *testing.T) {

@@ -30,7 +30,7 @@ func TestBinaryReplies(t *testing.T) {
 		{"extras longer than the body", frame(0, 9, 0, flags), 0, 0, 0, true},
 		{"text", "ERROR\r\n", 0, 0, 0, true},
 	} {
-		config := DefaultConfig()
+		config := testConfig()
 		config.Connections, config.Keys, config.Reads, config.ValueSize = 1, 1, 1, "3"
 		w := newWorker(config, grammars[Binary], 0, 1, new(instant))
 		w.adopt(nil)

@@ -49,16 +49,13 @@ func TestWrongAnswers(t *testing.T) {
 		{name: "silence", err: "no reply for"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			config := DefaultConfig()
+			config := testConfig()
 			config.Connections, config.Reads, config.ValueSize = 3, 1, "3"
 			if c.name == "silence" {
 				config.Patience = 10 * time.Millisecond
 				c.answer = func(string) string { <-t.Context().Done(); return "" }
 			}
-			r, err := Start(t.Context(), lines(t, c.answer), config)
-			if err != nil {
-				t.Fatal(err)
-			}
+			r := startInTime(t, func() (*Run, error) { return Start(t.Context(), lines(t, c.answer), config) })
 			await(t, r, func() bool { return r.Operations() >= 10 || r.seesFailure() })
 			result, err := r.Stop()
 			if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) {
@@ -92,7 +89,7 @@ func TestRefusedTransactions(t *testing.T) {
 		{Redis, "+QUEUED\r\n", "*-1\r\n"},
 	} {
 		opened := map[Protocol]string{Classic: "OK\r\n", Redis: "+OK\r\n"}[c.protocol]
-		config := DefaultConfig()
+		config := testConfig()
 		config.Connections, config.Reads, config.Transaction = 1, 0, 2
 		p := &instant{answer: []byte(opened + c.queued + c.queued + c.replies)}
 		w := newWorker(config, grammars[c.protocol], 0, 1, p)
@@ -127,7 +124,7 @@ func TestLocks(t *testing.T) {
 		}
 		return "LOST\r\n"
 	})
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Locks, c.Pipeline = 2, true, 4
 	r, err := Start(t.Context(), server, c)
 	if err != nil {
@@ -142,7 +139,7 @@ func TestLocks(t *testing.T) {
 // TestLocksOfWeensyDB: the same with a server that has them.
 func TestLocksOfWeensyDB(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Locks, c.Pipeline = 2, true, 4
 	r, err := Start(t.Context(), Target{Address: db.WeensyAddr(), Protocol: Weensy}, c)
 	if err != nil {
@@ -156,7 +153,7 @@ func TestLocksOfWeensyDB(t *testing.T) {
 
 func TestWhatAServerCannot(t *testing.T) {
 	server := lines(t, func(string) string { return "ERROR\r\n" })
-	c := DefaultConfig()
+	c := testConfig()
 	for what, set := range map[string]func(*Config){
 		": locks":        func(c *Config) { c.Locks = true },
 		": transactions": func(c *Config) { c.Transaction = 2 },

@@ -12,7 +12,7 @@ import (
 func TestZipf(t *testing.T) {
 	const n, draws = 1000, 300_000
 	for _, s := range []float64{0.5, 0.99, 1, 1.5} {
-		c := DefaultConfig()
+		c := testConfig()
 		c.Keys, c.Zipf = n, s
 		k := newKeys(&c, 0)
 		count := make([]float64, n)
@@ -39,7 +39,7 @@ func TestZipf(t *testing.T) {
 }
 
 func TestUniform(t *testing.T) {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Keys = 10
 	k := newKeys(&c, 0)
 	count := make([]float64, 10)

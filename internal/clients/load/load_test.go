@@ -1,6 +1,8 @@
 package load
 
 import (
+	"context"
+	"errors"
 	"net"
 	"testing"
 	"time"
@@ -43,11 +45,13 @@ func TestLoads(t *testing.T) {
 		{Address: redis(t), Protocol: Redis},
 	}
 	for _, target := range targets {
-		if detected, err := (Target{Address: target.Address}).Detect(t.Context()); err != nil || detected != target.Protocol && target.Protocol != Meta && target.Protocol != Binary {
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+		defer cancel()
+		if detected, err := (Target{Address: target.Address}).Detect(ctx); err != nil || detected != target.Protocol && target.Protocol != Meta && target.Protocol != Binary {
 			t.Errorf("%s is taken for %q (error: %v)", target.Protocol, detected, err)
 		}
 		for name, set := range tried {
-			c := DefaultConfig()
+			c := testConfig()
 			c.Connections, c.Keys = 5, 200
 			if set(&c); c.Transaction > 0 && target.Protocol == Binary {
 				continue
@@ -77,6 +81,26 @@ func succeed(t *testing.T, name string, target Target, c Config, n int64) {
 	}
 }
 
+// testConfig is DefaultConfig with a timeout that a busy machine does not exceed.
+func testConfig() Config {
+	c := DefaultConfig()
+	c.Patience = testutil.Timeout
+	return c
+}
+
+// startInTime repeats start while it times out, since a short Config.Patience also limits the dial.
+func startInTime(t *testing.T, start func() (*Run, error)) (r *Run) {
+	t.Helper()
+	testutil.Retry(t, func() (err error) {
+		r, err = start()
+		if cause, ok := errors.AsType[net.Error](err); err != nil && (!ok || !cause.Timeout()) {
+			t.Fatal(err)
+		}
+		return err
+	})
+	return r
+}
+
 // await waits until a condition holds or the load has failed.
 func await(t *testing.T, r *Run, holds func() bool) {
 	t.Helper()
@@ -93,7 +117,7 @@ func await(t *testing.T, r *Run, holds func() bool) {
 // TestFill: every key is there, and only those.
 func TestFill(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 64 << 20})
-	c := DefaultConfig()
+	c := testConfig()
 	c.Keys, c.Threads = 10_001, 3
 	if err := Fill(t.Context(), Target{Address: db.MemcacheAddr(), Protocol: Classic}, c); err != nil {
 		t.Fatal(err)
@@ -121,7 +145,7 @@ func (p *instant) read(_ int32, b []byte) (int, error)        { return copy(b, p
 func (p *instant) write(_ int32, request []byte) (int, error) { return len(request), nil }
 
 func TestNothingIsAllocated(t *testing.T) {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Reads, c.Pipeline = 1, 0, 4
 	p := &instant{answer: []byte("STORED\r\nSTORED\r\nSTORED\r\nSTORED\r\n")}
 	w := newWorker(c, grammars[Classic], 0, 1, p)

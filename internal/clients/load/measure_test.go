@@ -24,7 +24,7 @@ func TestTurns(t *testing.T) {
 		target.Name = name
 		targets = append(targets, target)
 	}
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Reads, c.ValueSize = 1, 1, "3"
 	results, err := Measure(t.Context(), targets, c, Plan{Length: time.Nanosecond, Rounds: 3}) // as if paused throughout
 	if err != nil {

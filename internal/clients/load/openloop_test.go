@@ -19,7 +19,7 @@ func waited(t *testing.T, rate float64, stall, d time.Duration) (n int64) {
 		}
 		return three(line)
 	})
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Reads, c.ValueSize, c.Rate = 1, 1, "3", rate
 	r, err := Start(t.Context(), server, c)
 	if err != nil {
@@ -55,7 +55,7 @@ func TestStallIsChargedToAll(t *testing.T) {
 // TestRateIsKept: as many operations are due as are asked for, whatever the server
 // does. The clock of this test is the worker's own.
 func TestRateIsKept(t *testing.T) {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Rate, c.Reads = 1, 50, 0
 	w := newWorker(c, grammars[Classic], 0, 1, &instant{answer: []byte("STORED\r\n")})
 	w.adopt(nil)
@@ -84,13 +84,10 @@ func (slowPoller) wait(time.Duration) ([]int32, error) {
 
 // TestServerThatDoesNotKeepUp: the load ends all the same, and says so.
 func TestServerThatDoesNotKeepUp(t *testing.T) {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Rate, c.Reads, c.Patience = 1, 1e6, 0, 50*time.Millisecond
 	slow := func(int) (poller, error) { return slowPoller{&instant{answer: []byte("STORED\r\n")}}, nil }
-	r, err := start(t.Context(), lines(t, three), c, slow, false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := startInTime(t, func() (*Run, error) { return start(t.Context(), lines(t, three), c, slow, false) })
 	await(t, r, func() bool { return r.Operations() >= 10 })
 	if result, err := r.Stop(); !errors.Is(err, ErrBehind) || result.Operations < 10 {
 		t.Errorf("%+v (error: %v)", result, err)

@@ -25,9 +25,9 @@ func TestTLSAndLogin(t *testing.T) {
 	for _, protocol := range []Protocol{Classic, Binary} {
 		target := Target{Address: db.MemcacheAddr(), Protocol: protocol}
 		target.Security = handshake.Options{TLS: ca.Client(), User: "bench", Password: "secret"}
-		c := DefaultConfig()
+		c := testConfig()
 		for _, name := range []string{"pipeline", "large values"} {
-			c = DefaultConfig()
+			c = testConfig()
 			c.Connections, c.Keys = 2, 50
 			tried[name](&c)
 			succeed(t, name, target, c, 40)

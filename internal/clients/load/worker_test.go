@@ -22,7 +22,7 @@ func newSetter(t *testing.T, c Config, p poller) *worker {
 // must become idle again, or the worker waits for it until the timeout and blames the server.
 func TestEndLosesNoConnection(t *testing.T) {
 	for _, rate := range []float64{0, 400} {
-		c := DefaultConfig()
+		c := testConfig()
 		c.Connections, c.Pipeline, c.Rate = 1, 4, rate
 		w := newSetter(t, c, &instant{answer: []byte("STORED\r\n")})
 		taken := <-w.idle
@@ -40,7 +40,7 @@ func TestEndLosesNoConnection(t *testing.T) {
 
 // newEnding returns an open loop whose run has ended. Connection 0 awaits a reply, and connection 1 is idle.
 func newEnding(t *testing.T, p poller) *worker {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Rate = 2, 400
 	w := newSetter(t, c, p)
 	testutil.Must(t, w.sendBatch(<-w.idle))
@@ -79,7 +79,7 @@ func (p *skipping) wait(d time.Duration) ([]int32, error) {
 }
 
 func TestIdleTimeIsNoTimeout(t *testing.T) {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Connections, c.Rate, c.Patience = 1, 0.001, tick/2
 	p := &skipping{instant: instant{answer: []byte("STORED\r\n")}}
 	w := newSetter(t, c, p)

@@ -15,7 +15,7 @@ import (
 )
 
 func small(workload string) Config {
-	c := DefaultConfig()
+	c := testConfig()
 	c.Workload, c.Connections, c.Keys, c.ValueSize = workload, 3, 1, "3"
 	return c
 }

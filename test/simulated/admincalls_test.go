@@ -12,13 +12,13 @@ import (
 	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/node/httpapi"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
 // The calls have no deadline, so an isolated node must end them itself.
 func TestAdminCallsInASilentPartition(t *testing.T) {
 	t.Parallel()
+	const limit = 30 * time.Second
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 64 << 10
 		isolated, ctx := c.Start(3).Follower(), t.Context()
@@ -48,7 +48,7 @@ func TestAdminCallsInASilentPartition(t *testing.T) {
 			callers.Go(func() {
 				_, err := do()
 				unavailable := api.FailureOf(err).GetReason() == api.Reason_REASON_UNAVAILABLE
-				if took := time.Since(began); !unavailable || took > testutil.Timeout {
+				if took := time.Since(began); !unavailable || took > limit {
 					t.Errorf("%s: after %v, the isolated node replied %v", name, took, err)
 				}
 			})

@@ -28,7 +28,7 @@ func TestCreate(t *testing.T) {
 		sizes          []int
 		shards, voters int
 	}{{[]int{4}, 0, 3}, {[]int{5}, 0, 5}, {twoShards, 2, 6}} {
-		runFleet(t, fmt.Sprint("shards of ", test.sizes), test.sizes, func(f *fleet) {
+		runSlowFleet(t, fmt.Sprint("shards of ", test.sizes), test.shards > 0, test.sizes, func(f *fleet) {
 			f.launch(f.Members...)
 			for _, m := range f.Members {
 				f.awaitReason(m, "'weensydb cluster create' only if this is a new cluster")
@@ -49,7 +49,7 @@ func TestCreate(t *testing.T) {
 		f.launch(f.Members...)
 		f.create()
 	})
-	runFleet(t, "late and slow nodes", twoShards, func(f *fleet) {
+	runSlowFleet(t, "late and slow nodes", false, twoShards, func(f *fleet) {
 		late, silent := f.Members[1], f.Members[5]
 		f.Members[2].SetExactSyncTime(300 * time.Millisecond)
 		f.Members[4].Host.SetRemoteness(50 * time.Millisecond)

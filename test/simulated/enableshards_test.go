@@ -133,7 +133,7 @@ func TestChooseNode(t *testing.T) {
 		}
 	})
 	// A machine of the list may have been reused, or its shard 0 may have been founded again.
-	runFleet(t, "not among different clusters", twoShards, func(f *fleet) {
+	runSlowFleet(t, "not among different clusters", false, twoShards, func(f *fleet) {
 		f.launch(f.Members...)
 		f.create()
 		own := f.addresses()

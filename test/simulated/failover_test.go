@@ -42,18 +42,19 @@ func TestFailoverTime(t *testing.T) {
 		roundTrip      time.Duration
 		fail           func(*clustertest.Member)
 		limit          time.Duration
+		sample         bool
 	}{
-		{name: "a kill", voters: 3, fail: kill, limit: 100 * ms},
+		{name: "a kill", voters: 3, fail: kill, limit: 100 * ms, sample: true},
 		{name: "five voters", voters: 5, fail: kill, limit: 150 * ms},
 		{name: "another shard", voters: 3, shards: 2, fail: kill, limit: 100 * ms},
-		{name: "leases", voters: 3, leases: true, fail: kill, limit: 600 * ms},
+		{name: "leases", voters: 3, leases: true, fail: kill, limit: 600 * ms, sample: true},
 		{name: "silence", voters: 3, fail: powerOff, limit: 1150 * ms},
-		{name: "silence with leases", voters: 3, leases: true, fail: powerOff, limit: 1150 * ms},
+		{name: "silence with leases", voters: 3, leases: true, fail: powerOff, limit: 1150 * ms, sample: true},
 		{name: "silence of another shard", voters: 3, shards: 2, fail: powerOff, limit: 1150 * ms},
 		{name: "a round trip of 300 ms", voters: 3, roundTrip: 300 * ms, fail: kill, limit: 6 * 300 * ms},
 		{name: "distant silence", voters: 5, roundTrip: 300 * ms, fail: powerOff, limit: time.Second + 6*300*ms},
 	} {
-		runScript(t, c.name, func(s script) {
+		runSlowScript(t, c.name, c.sample, func(s script) {
 			s.LeaseReads = c.leases
 			if c.shards > 0 {
 				s.StartSharded(c.shards, c.voters)
@@ -61,7 +62,7 @@ func TestFailoverTime(t *testing.T) {
 				s.Start(c.voters)
 			}
 			s.Net.SetDistance(c.roundTrip / 2)
-			for range 3 {
+			for range testutil.Pick(1, 3) {
 				s.wantFailover(c.limit, c.fail)
 			}
 		})
@@ -103,7 +104,7 @@ func TestNoNeedlessElection(t *testing.T) {
 			s.LeaseReads = true
 			leader, follower := s.Start(3).Leader(), s.Follower()
 			term := leader.Status().Term
-			for i := range 3 {
+			for i := range testutil.Pick(1, 3) {
 				disturb(s, follower)
 				s.ask(leader, setRequest("key", fmt.Sprint(i)), "STORED", 1)
 				s.wantValue(follower, "key", fmt.Sprint(i))
@@ -159,7 +160,7 @@ func TestLoadingLeader(t *testing.T) {
 		s.within(3*time.Second, "the outage", func() { s.wantValue(behind, "key", "v") })
 		s.ask(behind, setRequest("key", "w"), "STORED", 1)
 	})
-	runScript(t, "the first node to load serves", func(s script) {
+	runSlowScript(t, "the first node to load serves", false, func(s script) {
 		longest, behind := start(s)
 		behind.Kill()
 		defer s.startSlowly(longest, time.Minute)()

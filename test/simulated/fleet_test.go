@@ -29,7 +29,12 @@ type pendingStart struct {
 
 // runFleet runs a script with stopped, empty nodes, of which each shard has so many.
 func runFleet(t *testing.T, name string, sizes []int, steps func(f *fleet)) {
-	runScript(t, name, func(s script) {
+	runSlowFleet(t, name, true, sizes, steps)
+}
+
+// runSlowFleet is to runFleet what runSlowScript is to runScript.
+func runSlowFleet(t *testing.T, name string, sample bool, sizes []int, steps func(f *fleet)) {
+	runSlowScript(t, name, sample, func(s script) {
 		f := &fleet{s, map[*clustertest.Member]*pendingStart{}}
 		defer func() {
 			for m := range f.starts {

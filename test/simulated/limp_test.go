@@ -78,8 +78,8 @@ func (s script) wantHealthy() {
 
 func TestSlowLeaderHandsOver(t *testing.T) {
 	for i, l := range limps {
-		resemblesAnother := slices.Contains([]string{"fsync of 2 s", "thin downlink", "2 Mbit", "large packets to it lost"}, l.name)
-		runSlowScript(t, "three voters, "+l.name, !resemblesAnother, func(s script) {
+		sample := slices.Contains([]string{"fsync of 1 s", "large packets lost", "starved"}, l.name)
+		runSlowScript(t, "three voters, "+l.name, sample, func(s script) {
 			s.LeaseReads = i%2 == 0
 			slow := s.Start(3).Leader()
 			s.wantRecovery(slow, l)
@@ -103,13 +103,12 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 	}
 	for _, name := range []string{"thin downlink", "large packets to it lost"} {
 		l := limpNamed(name)
-		runScript(t, "clients at one follower, "+name, func(s script) {
+		runSlowScript(t, "clients at one follower, "+name, false, func(s script) {
 			slow := s.Start(5).Leader()
 			s.wantRecovery(slow, l, s.Follower())
 			s.wantBlame(slow, l.cause)
 		})
-		runScript(t, "clients at another shard, "+name, func(s script) {
-			testutil.SoakOnly(s.t)
+		runSlowScript(t, "clients at another shard, "+name, false, func(s script) {
 			slow := s.StartSharded(2, 3).LeaderOf(1)
 			doubled := l
 			doubled.size *= 2 // the shard gets half of the sets
@@ -117,7 +116,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 		})
 	}
 	for _, name := range []string{"fsync of 2 s", "large packets lost"} {
-		runScript(t, "beside a mildly slow follower, "+name, func(s script) {
+		runSlowScript(t, "beside a mildly slow follower, "+name, false, func(s script) {
 			slow := s.Start(3).Leader()
 			s.Follower().SetExactSyncTime(200 * time.Millisecond)
 			p := startPoller(s.t, 100, slow)
@@ -126,11 +125,11 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 			s.wantRecovery(slow, limpNamed(name))
 		})
 	}
-	runScript(t, "a distant leader", func(s script) {
+	runSlowScript(t, "a distant leader", false, func(s script) {
 		s.Net.SetDistance(10 * time.Millisecond)
 		s.wantRecovery(s.Start(3).Leader(), limpNamed("2 Mbit"))
 	})
-	runScript(t, "the followers' probes take long", func(s script) {
+	runSlowScript(t, "the followers' probes take long", false, func(s script) {
 		slow := s.Start(3).Leader()
 		s.Net.SetDistance(20 * time.Millisecond)
 		for _, m := range s.without(slow) {
@@ -138,7 +137,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 		}
 		s.wantRecovery(slow, limpNamed("large packets to it lost"))
 	})
-	runScript(t, "both others rest", func(s script) {
+	runSlowScript(t, "both others rest", false, func(s script) {
 		s.Start(3)
 		for range 3 {
 			slow := s.Leader()
@@ -166,7 +165,7 @@ func TestFormerLeaderRests(t *testing.T) {
 		s.lead(slow) // an operator may still choose it
 		s.wantHealthy()
 	})
-	runScript(t, "the warning ends", func(s script) {
+	runSlowScript(t, "the warning ends", false, func(s script) {
 		slow := s.Start(3).Leader()
 		s.wantRecovery(slow, limpNamed("thin uplink"))
 		endLimps(slow)
@@ -182,7 +181,7 @@ func TestFormerLeaderRests(t *testing.T) {
 func TestSlowFollower(t *testing.T) {
 	hung := limp{"hung disk", group.SlowDisk, 100, func(m *clustertest.Member) { m.SetExactSyncTime(20 * time.Second) }}
 	for _, l := range []limp{hung, limpNamed("200 kbit"), limpNamed("large packets lost"), limpNamed("starved")} {
-		runScript(t, l.name, func(s script) {
+		runSlowScript(t, l.name, l.name == hung.name, func(s script) {
 			slow := s.Start(3).Follower()
 			began := time.Now()
 			p := startPoller(s.t, l.size, s.without(slow)...)
@@ -207,7 +206,7 @@ func TestSlowFollower(t *testing.T) {
 			s.wantHealthy()
 		})
 	}
-	runScript(t, "both disks hang", func(s script) {
+	runSlowScript(t, "both disks hang", false, func(s script) {
 		leader := s.Start(3).Leader()
 		p := startPoller(s.t, 100, leader)
 		defer p.stop()
@@ -256,7 +255,7 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 		slow.Start()
 		s.AwaitVoters(3)
 	})
-	runScript(t, "distant learners", func(s script) {
+	runSlowScript(t, "distant learners", false, func(s script) {
 		s.Net.SetDistance(200 * time.Millisecond)
 		p := startPoller(s.t, 100, s.Start(1).Leader())
 		defer p.stop()
@@ -264,7 +263,7 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 		s.Add().Start()
 		testutil.Eventually(s.t, "the learners vote", func() bool { return s.Members[2].Status().Voter })
 	})
-	runScript(t, "not if it falls behind", func(s script) {
+	runSlowScript(t, "not if it falls behind", false, func(s script) {
 		slow := s.Start(3).Follower()
 		slow.Kill()
 		p := startPoller(s.t, 4000, s.without(slow)...)
@@ -282,6 +281,7 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 func TestRemediesForSlowLeader(t *testing.T) {
 	for _, name := range []string{"fsync of 2 s", "200 kbit", "large packets lost"} {
 		l := limpNamed(name)
+		sample := name == "fsync of 2 s"
 		start := func(s script) (slow *clustertest.Member, p *poller) {
 			slow = s.Start(3).Leader()
 			p = startPoller(s.t, l.size, s.Members...)
@@ -290,7 +290,7 @@ func TestRemediesForSlowLeader(t *testing.T) {
 			return slow, p
 		}
 		for i := range 2 {
-			runScript(t, fmt.Sprintf("transfer to follower %d, %s", i, name), func(s script) {
+			runSlowScript(t, fmt.Sprintf("transfer to follower %d, %s", i, name), sample && i == 0, func(s script) {
 				slow, p := start(s)
 				defer p.stop()
 				next := s.without(slow)[i]
@@ -302,7 +302,7 @@ func TestRemediesForSlowLeader(t *testing.T) {
 				}
 			})
 		}
-		runScript(t, "SIGTERM, "+name, func(s script) {
+		runSlowScript(t, "SIGTERM, "+name, sample, func(s script) {
 			slow, p := start(s)
 			defer p.stop()
 			s.wantQuickSuccessor(slow)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -109,7 +108,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			time.Sleep(limpBound)
 		})
 	})
-	runScript(t, "a distant leader loses one channel", func(s script) {
+	runSlowScript(t, "a distant leader loses one channel", false, func(s script) {
 		leader := s.Start(3).Leader()
 		leader.Host.SetRemoteness(40 * time.Millisecond)
 		for _, m := range s.without(leader) { // they forget how near it was
@@ -124,7 +123,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			time.Sleep(limpBound)
 		})
 	})
-	runScript(t, "single pauses", func(s script) {
+	runSlowScript(t, "single pauses", false, func(s script) {
 		leader := s.Start(3).Leader()
 		s.keepsLeader(func() {
 			for range 3 {
@@ -139,7 +138,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			s.wantNoSlowNode()
 		})
 	})
-	runScript(t, "snapshot over thin links", func(s script) {
+	runSlowScript(t, "snapshot over thin links", false, func(s script) {
 		s.LogLimit = 256 << 10
 		leader := s.Start(5).Leader()
 		behind := s.Follower()
@@ -157,8 +156,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			}
 		})
 	})
-	runScript(t, "slots move over thin links", func(s script) {
-		testutil.SoakOnly(s.t)
+	runSlowScript(t, "slots move over thin links", false, func(s script) {
 		s.Net.SetWindow(128 << 10) // as the limit on unsent bytes of a real channel
 		s.fillRandom(s.Start(3).Leader(), "k", 60)
 		s.EnableShards()

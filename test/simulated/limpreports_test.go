@@ -39,12 +39,12 @@ func TestReadinessWithShards(t *testing.T) {
 		s.Net.Heal()
 		s.wantHealthy()
 	})
-	runScript(t, "nobody reaches the shard", func(s script) {
+	runSlowScript(t, "nobody reaches the shard", false, func(s script) {
 		s.StartSharded(2, 3)
 		cut(s, s.Members[:3]...)
 		wantUnfit(s, nil, "")
 	})
-	runScript(t, "two different faults", func(s script) {
+	runSlowScript(t, "two different faults", false, func(s script) {
 		followers := s.without(s.StartSharded(2, 3).LeaderOf(0))
 		cut(s, followers[0])
 		followers[1].Host.Starve(400 * time.Millisecond)

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"weensydb/internal/cluster"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
 // TestLimping runs the usual workloads, with their checks of safety, while nodes limp. It adds two properties:
 // a healthy majority serves again within limpBound, and if requests keep failing, some node's health says why.
 func TestLimping(t *testing.T) {
+	testutil.SoakOnly(t)
 	search(t, 8, "undos of a deposed leader", func(w *world) {
 		w.cluster.LogLimit = 128 << 10 // or nearly every set of a poller would cause a snapshot
 		w.load.sharded = w.chance(4)
@@ -133,7 +135,7 @@ func wantExplanations(t *testing.T, p *poller, length time.Duration, nodes func(
 // TestFailuresAreExplained gives all nodes the same fault, so that no handover helps.
 func TestFailuresAreExplained(t *testing.T) {
 	for _, l := range limps {
-		runScript(t, l.name, func(s script) {
+		runSlowScript(t, l.name, l.name == "fsync of 2 s" || l.name == "large packets lost", func(s script) {
 			var nodes []*cluster.Node
 			for _, m := range s.Start(3).Members {
 				nodes = append(nodes, m.Node)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/wire"
 )
@@ -31,6 +33,9 @@ func TestWriteOrder(t *testing.T) {
 		faults := orderFaults[:[]int{3, len(orderFaults) - 1, len(orderFaults)}[seed%3]]
 		for _, fault := range faults {
 			t.Run(fmt.Sprint(seed, " ", fault.name), func(t *testing.T) {
+				if *seeds == 0 && !slices.Contains(sampleOrderFaults[seed%3], fault.name) {
+					testutil.SoakOnly(t)
+				}
 				clustertest.SimulateSeed(t, seed, func(t *testing.T, c *clustertest.Cluster) {
 					d := &disturbance{script: script{c, t}, rng: rand.New(rand.NewPCG(seed, 0))}
 					d.start(int(seed % 3))
@@ -40,6 +45,9 @@ func TestWriteOrder(t *testing.T) {
 		}
 	}
 }
+
+// sampleOrderFaults are the faults of a plain run with a single server, three nodes, and two shards.
+var sampleOrderFaults = [3][]string{{"full log"}, {"stop", "silent leader"}, {"transfer"}}
 
 // The first three apply to a single server, and the last only to shards.
 var orderFaults = []struct {
@@ -154,14 +162,15 @@ func (s script) fillLog(m *clustertest.Member) {
 	}
 }
 
-// runOnEachRole runs steps on a single server, a leader and a follower.
+// runOnEachRole runs steps on a single server and a follower, and in the soak also on a leader.
 func runOnEachRole(t *testing.T, name string, steps func(s script, m, leader *clustertest.Member)) {
 	runScript(t, name+" on a single node", func(s script) {
 		m := s.Add()
 		m.StartSingle()
 		steps(s, m, m)
 	})
-	runInCluster(t, name, steps)
+	runSlowScript(t, name+" on the leader", false, func(s script) { steps(s, s.Start(3).Leader(), s.Leader()) })
+	runScript(t, name+" through a follower", func(s script) { steps(s, s.Start(3).Follower(), s.Leader()) })
 }
 
 func runInCluster(t *testing.T, name string, steps func(s script, m, leader *clustertest.Member)) {

@@ -41,7 +41,7 @@ func (s script) keysOf(db *client.Client, r client.Range, between func()) (keys 
 }
 
 func TestOrderedListings(t *testing.T) {
-	runScript(t, "failovers and moves", listDuringFaults)
+	runSlowScript(t, "failovers and moves", false, listDuringFaults)
 	runScript(t, "a held key", listUpToAHeldKey)
 	runScript(t, "a prefix with a tag", listOneSlot)
 	runScript(t, "a new shard", listThroughANewShard)

@@ -42,7 +42,7 @@ func (s *streamer) connect(ctx context.Context) {
 		return
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(testutil.Timeout))
+	conn.SetDeadline(time.Now().Add(30 * time.Second))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	sent := make(chan string, 12)

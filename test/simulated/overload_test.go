@@ -110,17 +110,17 @@ func TestOverload(t *testing.T) {
 			s.t.Error("no dropped write was counted")
 		}
 	})
-	runScript(t, "links of the leader", func(s script) {
+	runSlowScript(t, "links of the leader", false, func(s script) {
 		leader := s.slowLinks()
 		s.newCrowd(textSetters(leader)...).wantGoodput(slowCapacity, leader)
 	})
-	runScript(t, "links of all nodes", func(s script) {
+	runSlowScript(t, "links of all nodes", false, func(s script) {
 		s.slowLinks()
 		s.newCrowd(textSetters(s.Members...)...).wantGoodput(slowCapacity, s.Follower())
 	})
 	// The followers cannot even pass on all sets.
 	for factor, recovery := range map[int]time.Duration{1: 10 * time.Second, 10: 5 * time.Second} {
-		runScript(t, fmt.Sprintf("links of the followers with %d KB", 10*factor), func(s script) {
+		runSlowScript(t, fmt.Sprintf("links of the followers with %d KB", 10*factor), factor == 1, func(s script) {
 			s.Adjust = func(config *weensydb.Config) { config.Memory = 256 << 20 }
 			s.Net.SetWindow(32 << 10) // as the kernel does for a channel
 			s.Start(3)
@@ -134,12 +134,12 @@ func TestOverload(t *testing.T) {
 			c.wantGoodput(slowCapacity, s.Follower())
 		})
 	}
-	runScript(t, "disks through a follower", func(s script) {
+	runSlowScript(t, "disks through a follower", false, func(s script) {
 		s.Start(3)
 		s.slowDisks()
 		s.newCrowd(textSetters(s.Follower())...).wantGoodput(slowCapacity, s.Follower())
 	})
-	runScript(t, "shards", func(s script) {
+	runSlowScript(t, "shards", false, func(s script) {
 		s.StartSharded(2, 1)
 		s.slowDisks()
 		c := s.newCrowd(textSetters(s.LeaderOf(0))...)
@@ -147,7 +147,7 @@ func TestOverload(t *testing.T) {
 		c.wantGoodput(slowCapacity, s.LeaderOf(1))
 	})
 	// The waiters take more memory than the leader has for a channel, so it refuses windows.
-	runScript(t, "large values", func(s script) {
+	runSlowScript(t, "large values", false, func(s script) {
 		s.Adjust = func(config *weensydb.Config) { config.Memory = 128 << 20 }
 		s.Start(3)
 		for _, m := range s.Members {
@@ -157,7 +157,7 @@ func TestOverload(t *testing.T) {
 		c.value = strings.Repeat(c.value, 10)
 		c.wantGoodput(slowCapacity, s.Follower())
 	})
-	runScript(t, "RPC", func(s script) {
+	runSlowScript(t, "RPC", false, func(s script) {
 		s.Start(3)
 		s.slowDisks()
 		s.newCrowd(s.rpcSetters(s.Members...)...).wantGoodput(slowCapacity, s.Leader())
@@ -204,14 +204,14 @@ func TestOverload(t *testing.T) {
 			s.t.Error("want at least half of the capacity")
 		}
 	})
-	runScript(t, "one key on three nodes", func(s script) {
+	runSlowScript(t, "one key on three nodes", false, func(s script) {
 		s.Start(3)
 		s.slowDisks()
 		c := s.newCrowd(textSetters(s.Members...)...)
 		c.key = func(int) string { return "hot" }
 		c.wantGoodput(slowCapacity, s.Leader())
 	})
-	runScript(t, "one key", func(s script) {
+	runSlowScript(t, "one key", false, func(s script) {
 		m := s.slowSingle()
 		c := s.newCrowd(textSetters(m)...)
 		c.key = func(int) string { return "hot" }

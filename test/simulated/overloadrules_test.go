@@ -260,7 +260,7 @@ func TestPatientPipelinesKeepTheirThroughput(t *testing.T) {
 		run(s, m, 0.75)
 	})
 	for _, role := range []string{"leader", "follower"} {
-		runScript(t, "distant nodes through the "+role, func(s script) {
+		runSlowScript(t, "distant nodes through the "+role, role == "follower", func(s script) {
 			s.Start(3)
 			s.Net.SetDistance(150 * time.Millisecond)
 			for _, m := range s.Members {

@@ -56,7 +56,7 @@ func (s script) wantDroppedByStop(m *clustertest.Member, want uint64) {
 func TestQuietWritesBehindAnotherRequest(t *testing.T) {
 	t.Parallel()
 	for name, between := range map[string]string{"get": "get x\n", "set": setRequest("x", "v"), "version": "version\n"} {
-		runScript(t, "a stop ends the connection at a "+name, func(s script) {
+		runSlowScript(t, "a stop ends the connection at a "+name, name == "get", func(s script) {
 			m := s.Start(5).Follower()
 			conn := s.dial(m)
 			s.killBeforeSlowElection(s.Leader())
@@ -93,7 +93,7 @@ func TestQuietWritesBehindAnotherRequest(t *testing.T) {
 func TestQuietWrites(t *testing.T) {
 	t.Parallel()
 	for shards := 1; shards <= 2; shards++ {
-		runScript(t, fmt.Sprint("only they outlast their clients with ", shards, " shards"), func(s script) {
+		runSlowScript(t, fmt.Sprint("only they outlast their clients with ", shards, " shards"), shards == 1, func(s script) {
 			keys := []string{"text", "binary", "awaited"}
 			if shards == 1 {
 				s.Start(3)

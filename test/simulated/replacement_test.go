@@ -19,7 +19,7 @@ type held struct{ fence, message, lease, cas, position uint64 }
 func TestReplacementRejectsOldNumbers(t *testing.T) {
 	t.Parallel()
 	for name, sizes := range map[string][]int{"single server": {1}, "cluster": oneShard, "shards": twoShards} {
-		runFleet(t, name, sizes, func(f *fleet) {
+		runSlowFleet(t, name, name != "shards", sizes, func(f *fleet) {
 			for _, m := range f.Members {
 				m.SetSkew(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
 			}

@@ -26,7 +26,7 @@ const largeMemory, smallMemory = 32 << 20, 16 << 20
 
 func runScript(t *testing.T, name string, steps func(s script)) { runSlowScript(t, name, true, steps) }
 
-// runSlowScript is runScript for a case that only the soak runs, unless it is the sample that CI runs too.
+// runSlowScript is runScript for a case that only the soak runs, unless it is a sample, which a plain run has too.
 func runSlowScript(t *testing.T, name string, sample bool, steps func(s script)) {
 	t.Run(name, func(t *testing.T) {
 		if !sample {

@@ -1,4 +1,6 @@
+// These settings select the cheapest key exchange, X25519. Nodes and admin calls make many handshakes.
 //go:debug tlsmlkem=0
+//go:debug tlsdemote256ecc=0
 
 package simulated
 
@@ -44,7 +46,8 @@ func TestCluster(t *testing.T) {
 
 // TestShards injects faults while shards are founded, receive slots and are removed.
 func TestShards(t *testing.T) {
-	search(t, 8, "faults while slots were moving", func(w *world) {
+	const sample = 3 // it removes a shard, and takes a quarter of the time of seed 1
+	searchFrom(t, sample, 8, "faults while slots were moving", func(w *world) {
 		w.load.sharded = true
 		w.addShard(0)
 		w.awaitHealth()
@@ -69,10 +72,18 @@ func TestShards(t *testing.T) {
 // search runs a scenario once for each seed, and reports what the runs have reached. The
 // default seeds must reach an event that is typical of the scenario.
 func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
+	searchFrom(t, 1, few, typical, scenario)
+}
+
+// searchFrom is search with the first seed of a plain run that selects no seeds.
+func searchFrom(t *testing.T, sample, few uint64, typical string, scenario func(*world)) {
 	t.Parallel()
-	count := seedCount(few)
+	first, count := *firstSeed, seedCount(few)
+	if first == 1 && *seeds == 0 && !testutil.Full() {
+		first = sample
+	}
 	var total counts
-	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+	for seed := first; seed < first+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) }) {
 			t.Logf("to find a repeatable failure: test/simulated/replay.sh %s %d", t.Name(), seed)
 		}
@@ -85,15 +96,15 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	}
 }
 
-// seedCount returns how many seeds a search runs whose default is few. CI runs up to four, which cover each shape of
-// cluster that a search chooses by its seed. A plain go test runs an eighth of a longer search.
+// seedCount returns how many seeds a search runs whose default is few. A plain run has an eighth of a long search,
+// and up to four seeds of a short one. These cover each shape of cluster that a search chooses by its seed.
 func seedCount(few uint64) uint64 {
 	switch {
 	case *seeds != 0:
 		return *seeds
 	case testutil.Full():
 		return few
-	case !testutil.Full() && few >= 8:
+	case few >= 8:
 		return few / 8
 	}
 	return min(few, 4)

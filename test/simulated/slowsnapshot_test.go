@@ -72,17 +72,19 @@ func TestSnapshotTimesOutOnlyWithoutProgress(t *testing.T) {
 		time.Sleep(time.Until(hangsUntil) + time.Second)
 	}
 	for _, request := range []string{"backup stream", "snapshot"} {
-		runScript(t, "single server, "+request, func(s script) {
+		runSlowScript(t, "single server, "+request, request == "snapshot", func(s script) {
 			m := s.Add()
 			m.StartSingle()
 			check(s, request, m, m)
 		})
-		runScript(t, "through a follower, "+request, func(s script) { check(s, request, s.Start(3).Follower(), s.Leader()) })
-		runScript(t, "another shard, "+request, func(s script) {
+		runSlowScript(t, "through a follower, "+request, request == "snapshot", func(s script) {
+			check(s, request, s.Start(3).Follower(), s.Leader())
+		})
+		runSlowScript(t, "another shard, "+request, request == "backup stream", func(s script) {
 			check(s, request, s.StartSharded(2, 1).LeaderOf(0), s.LeaderOf(1))
 		})
 	}
-	runScript(t, "a slow follower", func(s script) { check(s, "snapshot", s.Start(3).Leader(), s.Follower()) })
+	runSlowScript(t, "a slow follower", false, func(s script) { check(s, "snapshot", s.Start(3).Leader(), s.Follower()) })
 }
 
 func TestBackupWaitsForLongMove(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -139,7 +138,7 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 		s.wantHealthy()
 	}
 	for i, st := range stutters {
-		sample := st.is(diskStutter) || st.is(processStutter) || st.is(linkStutter) || st.is(uplinkStutter)
+		sample := st.is(diskStutter) || st.is(linkStutter)
 		runSlowScript(t, st.String(), sample, func(s script) {
 			s.LeaseReads = i%2 == 1
 			s.Start(3)
@@ -147,14 +146,13 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 		})
 	}
 	for _, st := range []stutter{diskStutter, processStutter, linkStutter} {
-		runSlowScript(t, fmt.Sprint("five distant voters, ", st), st.is(diskStutter), func(s script) {
-			testutil.SoakOnly(s.t)
+		runSlowScript(t, fmt.Sprint("five distant voters, ", st), false, func(s script) {
 			s.Start(5)
 			s.Net.SetDistance(50 * time.Millisecond)
 			wantHandover(s, st)
 		})
 	}
-	runScript(t, "not to a node that has begun to stutter later", func(s script) {
+	runSlowScript(t, "not to a node that has begun to stutter later", false, func(s script) {
 		leader := s.Start(5).Leader()
 		s.stutter(leader, processStutter, 0)
 		var used *clustertest.Member
@@ -183,7 +181,7 @@ func TestStutteringFollowerIsNamed(t *testing.T) {
 func TestSharedStutterKeepsLeader(t *testing.T) {
 	for _, st := range stutters {
 		for name, shift := range map[string]time.Duration{"together": 0, "in turn": st.period / 3} {
-			sample := shift == 0 && (st.is(diskStutter) || st.is(linkStutter)) || shift != 0 && st.is(processStutter)
+			sample := shift != 0 && st.is(processStutter)
 			runSlowScript(t, fmt.Sprint(name, ", ", st), sample, func(s script) {
 				leader := s.Start(3).Leader()
 				s.stutter(leader, st, 0)
@@ -197,7 +195,7 @@ func TestSharedStutterKeepsLeader(t *testing.T) {
 			})
 		}
 	}
-	runScript(t, "pauses that outlast the leases of the channels", func(s script) {
+	runSlowScript(t, "pauses that outlast the leases of the channels", false, func(s script) {
 		for _, m := range s.Start(3).Members {
 			s.stutter(m, stutter{processStall, 1200 * time.Millisecond, 4 * time.Second}, 0)
 		}

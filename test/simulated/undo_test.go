@@ -114,7 +114,7 @@ func TestDeposedLeaderUndoes(t *testing.T) {
 		deletes += fmt.Sprintf("delete k%d\n", i)
 	}
 	for name, request := range map[string]string{"a flush": "flush_all\n", "too much old data": deletes} {
-		runScript(t, "a rebuild after "+name, func(s script) {
+		runSlowScript(t, "a rebuild after "+name, name == "a flush", func(s script) {
 			s.Start(3)
 			s.fill(s.Leader(), "k", 18, 1_000_000)
 			old := s.loseRequests(request)

@@ -15,6 +15,7 @@ import (
 func callee(t *testing.T, call func(context.Context, []byte) []byte) *node {
 	t.Parallel()
 	n := newNode(t, newKey(t), 1)
+	patiently(n)
 	n.call = call
 	return n.start(t, group.Membership{})
 }

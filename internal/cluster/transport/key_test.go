@@ -98,6 +98,7 @@ func TestRotation(t *testing.T) {
 	}
 	for i, key := range keys {
 		n := newNode(t, key, 1)
+		patiently(n)
 		n.call = func(context.Context, []byte) []byte { return nil }
 		n.start(t, group.Membership{})
 		for j, caller := range keys {

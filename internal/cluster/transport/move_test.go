@@ -32,6 +32,7 @@ func TestMoveIsAcceptedOnlyWithoutTheOriginal(t *testing.T) {
 	peer, original := newPairOfNodes(t)
 	original.port = listen(t, testutil.ReserveAddr(t)) // so that it can return
 	original.opts.Identity.Address = original.port.Addr().String()
+	patiently(peer) // it takes an original that answers late for one that has stopped
 	startPair(t, peer, original)
 	before := membershipOf(peer, original)
 	copied := newNode(t, peer.opts.Key, 2)

@@ -26,10 +26,11 @@ func snapshotMessage() *pb.Message {
 	return m
 }
 
-// snapshotTo returns a node whose peer passes snapshots to receive.
+// snapshotTo returns a patient node whose peer passes snapshots to receive.
 func snapshotTo(t *testing.T, receive func(*pb.Message, int64, io.Reader) error) *node {
 	t.Parallel()
 	a, b := newPairOfNodes(t)
+	patiently(a, b)
 	b.snapshot = receive
 	startPair(t, a, b)
 	return a
@@ -38,16 +39,22 @@ func snapshotTo(t *testing.T, receive func(*pb.Message, int64, io.Reader) error)
 func endless() io.Reader { return rand.NewChaCha8([32]byte{}) }
 
 func TestSnapshotWithASlowReceiver(t *testing.T) {
+	t.Parallel()
 	const size = 1<<20 + 1
-	a := snapshotTo(t, func(m *pb.Message, n int64, body io.Reader) error {
+	a, b := newPairOfNodes(t)
+	b.snapshot = func(m *pb.Message, n int64, body io.Reader) error {
 		got, err := io.ReadAll(body)
+		if err != nil {
+			return err
+		}
 		want, _ := io.ReadAll(io.LimitReader(endless(), size))
 		if n != size || !bytes.Equal(got, want) || !proto.Equal(m, snapshotMessage()) {
 			t.Errorf("received %d of %d bytes with %v", len(got), n, m)
 		}
 		time.Sleep(1200 * time.Millisecond) // longer than the sender accepts silence
-		return err
-	})
+		return nil
+	}
+	startPair(t, a, b)
 	// A stall of this process can hold up the keep-alives.
 	testutil.Retry(t, func() error { return a.SendSnapshot(t.Context(), snapshotMessage(), size, endless()) })
 }

@@ -220,6 +220,7 @@ func TestInvalidFramesCloseTheConnection(t *testing.T) {
 func TestChannelOutlivesTheTransports(t *testing.T) {
 	t.Parallel()
 	a, b := newPairOfNodes(t)
+	patiently(a, b)
 	b.opts.Channel = echoChannel
 	startPair(t, a, b)
 	c, err := a.DialChannel(t.Context(), 2)

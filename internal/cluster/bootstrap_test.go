@@ -91,7 +91,7 @@ func (s *starting) end() {
 	select {
 	case <-s.done:
 		check(s.t, s.err)
-	case <-time.After(testutil.Timeout):
+	case <-time.After(virtualLimit):
 		s.t.Fatalf("the node is still %s", s.reason.Load())
 	}
 }

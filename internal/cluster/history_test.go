@@ -18,7 +18,7 @@ import (
 
 // watchedKeys returns the keys that are stored after a position, up to the key "end".
 func watchedKeys(t *testing.T, watch func(context.Context, string, ...client.WatchOption) iter.Seq2[client.Event, error], after uint64) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), virtualLimit)
 	defer cancel()
 	var keys []string
 	for event, err := range watch(ctx, "", client.After(after)) {

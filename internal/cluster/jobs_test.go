@@ -119,22 +119,22 @@ func TestRestoreKeepsDelaysAndExceedsLimits(t *testing.T) {
 		m := c.StartSharded(2, 1).LeaderOf(1)
 		begun, err := m.Admin().BeginRestore(t.Context(), admin.BackupSummary{})
 		check(t, err)
-		const minute = 60_000
-		now := time.Now().UnixMilli()
+		period := testutil.Pick(5*time.Second, time.Minute)
+		now, ms := time.Now().UnixMilli(), period.Milliseconds()
 		var block []byte
 		for _, e := range []lock.Effect{
-			{Body: []byte("capped"), Until: now + 1000*minute, TTL: 4 * minute},
-			{Body: []byte("dated"), Until: now + 2*minute, TTL: 1000 * minute},
-			{Body: []byte("overdue"), Until: now - minute, TTL: minute},
+			{Body: []byte("capped"), Until: now + 1000*ms, TTL: 4 * ms},
+			{Body: []byte("dated"), Until: now + 2*ms, TTL: 1000 * ms},
+			{Body: []byte("overdue"), Until: now - ms, TTL: ms},
 		} {
 			e.Kind, e.Names = lock.Enqueued, []string{"jobs"}
 			block = appendMessage(block, e)
 		}
 		check(t, clustertest.Upload(t.Context(), m.Admin(), begun, block))
-		time.Sleep(time.Minute)
+		time.Sleep(period)
 		for _, body := range []string{"overdue", "dated", "capped"} {
 			wantInReply(t, m, "recv jobs\nrecv jobs\n", body+"\nEMPTY\n")
-			time.Sleep(2 * time.Minute)
+			time.Sleep(2 * period)
 		}
 
 		block = appendMessage(nil, lock.Effect{Kind: lock.Sent, Names: []string{"large"}, Body: make([]byte, 512<<10)})

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
@@ -15,7 +16,9 @@ import (
 // It runs in real time, because only a real directory can be marked as damaged.
 func TestLostLogSurvivesRestart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.StartCalm(t, 3, nil)
+	c := clustertest.New(t, nil)
+	c.ElectionTimeout = 10 * time.Second // far longer than a stall of the machine
+	c.Start(3)
 	m, older := c.Follower(), t.TempDir()
 	m.Stop()
 	check(t, os.CopyFS(older, os.DirFS(m.Config.Dir)))

@@ -6,13 +6,16 @@ import (
 	"testing"
 	"time"
 
+	"weensydb"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/wire"
 )
 
 func TestEveryNodeReportsAFullMailbox(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Adjust = func(config *weensydb.Config) { config.Memory = testutil.Pick[int64](16<<20, 64<<20) }
 		first := c.StartSharded(1, 3).Leader()
 		other := c.AddShard(1, 3)[0]
 		c.AwaitBalance()

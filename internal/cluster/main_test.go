@@ -1,4 +1,6 @@
+// These settings select the cheapest key exchange, X25519. Nodes and admin calls make many handshakes.
 //go:debug tlsmlkem=0
+//go:debug tlsdemote256ecc=0
 
 package cluster_test
 
@@ -23,6 +25,9 @@ func TestMain(m *testing.M) {
 	dbtest.StartAtZero()
 	goleak.VerifyTestMain(m)
 }
+
+// virtualLimit is how much virtual time a reply or a start may take.
+const virtualLimit = 30 * time.Second
 
 // simulate runs a parallel test in virtual time. Nothing but the test causes an election there, so
 // it waits for a condition, and then each request must succeed at once.
@@ -51,13 +56,13 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// connect returns a connection with a deadline.
+// connect returns a simulated connection with a deadline.
 func connect(t *testing.T, addr string) net.Conn {
 	t.Helper()
 	conn, err := network.Default.Dial(t.Context(), addr)
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(testutil.Timeout))
+	conn.SetDeadline(time.Now().Add(virtualLimit))
 	return conn
 }
 

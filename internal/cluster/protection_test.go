@@ -91,18 +91,18 @@ func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
 		roll := func(security *weensydb.Security) {
 			for _, m := range c.Members {
 				restartWith(m, security)
-				time.Sleep(20 * time.Second)
+				time.Sleep(testutil.Pick(5*time.Second, 20*time.Second))
 				for _, other := range c.Members {
 					check(t, other.Err())
 				}
 			}
 			c.AwaitVoters(3)
 		}
-		for range 2 {
+		for range testutil.Pick(1, 2) {
 			roll(security)
 			wantStopWithoutUsers(t, c, c.Follower())
 			unprotect(t, c)
-			time.Sleep(time.Minute)
+			time.Sleep(testutil.Pick(10*time.Second, time.Minute))
 			roll(nil)
 			set(t, dialMember(t, c.Leader()), "k", "v")
 		}

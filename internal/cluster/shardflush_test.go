@@ -279,7 +279,8 @@ func TestRecoveredShardFollowsTheCatalogsFlush(t *testing.T) {
 // A shard that fails at any time during a postponement must agree with the reply.
 func TestPostponedFlushIsNotPerformed(t *testing.T) {
 	t.Parallel()
-	for delay := time.Duration(0); delay < 500*time.Millisecond; delay += 50 * time.Millisecond {
+	interval := testutil.Pick(200*time.Millisecond, 50*time.Millisecond)
+	for delay := time.Duration(0); delay < 500*time.Millisecond; delay += interval {
 		t.Run(delay.String(), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				first := c.StartSharded(2, 1).Leader()

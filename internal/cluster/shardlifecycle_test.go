@@ -151,7 +151,7 @@ func TestFullClusterGrowsAndShrinks(t *testing.T) {
 
 func TestRecoveryOfShards(t *testing.T) {
 	t.Parallel()
-	for _, recovered := range [][]int{{1}, {0}, {0, 1}} {
+	for _, recovered := range testutil.Pick([][]int{{0, 1}}, [][]int{{1}, {0}, {0, 1}}) {
 		t.Run(fmt.Sprint(recovered), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.StartSharded(2, 1)

@@ -328,7 +328,7 @@ func TestSurvivorFromBeforeShards(t *testing.T) {
 // Giving up a shard skips positions. A survivor from before that is still behind after its own skip.
 func TestRecoveryPassesEarlierGaps(t *testing.T) {
 	t.Parallel()
-	for victim := range 2 {
+	for victim := range testutil.Pick(1, 2) {
 		t.Run(fmt.Sprint(victim), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.StartSharded(4, 1)

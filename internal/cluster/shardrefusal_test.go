@@ -154,6 +154,7 @@ func holdAllSlots(t *testing.T, first, second *clustertest.Member) {
 func TestHeldSlotsAreBusy(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 0 // as in TestFullDiskOfAnotherShard
+		c.Adjust = func(config *weensydb.Config) { config.Memory = testutil.Pick[int64](24<<20, 64<<20) }
 		members := startWithLearners(t, c)
 		keys := keyPerShard(c, "k")
 		holdAllSlots(t, members[0], members[1])

@@ -286,7 +286,7 @@ func play(s scenario, seed uint64) (failure string, interrupted bool) {
 }
 
 func TestExactlyOneClusterIsFounded(t *testing.T) {
-	first, runs := testutil.Seed(t)<<32, uint64(testutil.Size(300, 1000, 20_000))
+	first, runs := testutil.Seed(t)<<32, uint64(testutil.Size(150, 1000, 20_000))
 	for _, s := range scenarios {
 		interruptions := uint64(0)
 		for seed := first; seed < first+runs; seed++ {

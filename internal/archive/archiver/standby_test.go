@@ -322,6 +322,9 @@ func TestCopyLeavesALiveArchiveAlone(t *testing.T) {
 		"the store is down":   {clone: true, outage: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if !test.outage {
+				testutil.SoakOnly(t)
+			}
 			simulate(t, func(r *rig) {
 				original, clone := newSites(r)
 				var busy []*site
@@ -384,6 +387,9 @@ func TestCopyThatTookOverDuringAnOutage(t *testing.T) {
 		"the copy is idle":         {restarts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if test.restarts {
+				testutil.SoakOnly(t)
+			}
 			simulate(t, func(r *rig) {
 				original, clone := newSites(r)
 				busy := []*site{original}

@@ -26,14 +26,14 @@ func dial(t *testing.T, addr string) net.Conn {
 
 func connect(t *testing.T, addr string) *logstream.Conn {
 	t.Helper()
-	return logstream.New(dial(t, addr), time.Minute)
+	return logstream.New(dial(t, addr), testutil.Timeout)
 }
 
 func statusOf(t *testing.T, addr string) logstream.Status {
 	t.Helper()
 	conn := dial(t, addr)
 	defer conn.Close()
-	status, err := logstream.New(conn, time.Minute).Status()
+	status, err := logstream.New(conn, testutil.Timeout).Status()
 	testutil.Must(t, err)
 	return status
 }
@@ -125,7 +125,7 @@ func follow(t *testing.T, addr string) *reader {
 
 func (r *reader) open(addr string, after *logstream.Cursor) error {
 	r.socket = dial(r.t, addr)
-	r.conn = logstream.New(r.socket, time.Minute)
+	r.conn = logstream.New(r.socket, testutil.Timeout)
 	start, err := r.conn.Watch("", after)
 	if err == nil {
 		r.cursor = start

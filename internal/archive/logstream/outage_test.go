@@ -112,6 +112,7 @@ func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
 
 // The leader asks its followers for the records that it lacks, and one of them does not answer.
 func TestGapIsReportedWhileAFollowerIsSilent(t *testing.T) {
+	testutil.SoakOnly(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.ElectionTimeout = 3 * time.Second
 		startServers(c, 3, 1<<20)

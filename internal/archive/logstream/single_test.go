@@ -134,7 +134,7 @@ func TestRefusals(t *testing.T) {
 	t.Parallel()
 	wantRefusal := func(conn net.Conn, advice string) {
 		t.Helper()
-		c := logstream.New(conn, time.Minute)
+		c := logstream.New(conn, testutil.Timeout)
 		_, err := c.Watch("", nil)
 		wantError(t, err, logstream.ErrRefused, advice)
 		_, err = c.Status()

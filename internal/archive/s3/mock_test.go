@@ -64,16 +64,14 @@ func startMock(t *testing.T) *mock {
 }
 
 func (m *mock) config() Config {
-	return Config{URL: "s3://bucket/some/path/", Endpoint: m.URL, Region: "us-east-1"}
+	return Config{URL: "s3://bucket/some/path/", Endpoint: m.URL, Region: "us-east-1", Stall: testutil.Timeout}
 }
 
 // openMock returns a Bucket with static keys.
-func openMock(t *testing.T, stall time.Duration) (*Bucket, *mock) {
+func openMock(t *testing.T) (*Bucket, *mock) {
 	setEnvironment(t, "AWS_ACCESS_KEY_ID", "static", "AWS_SECRET_ACCESS_KEY", "secret")
 	m := startMock(t)
-	config := m.config()
-	config.Stall = stall
-	b, err := Open(config)
+	b, err := Open(m.config())
 	testutil.Must(t, err)
 	return b, m
 }

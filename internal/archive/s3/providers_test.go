@@ -45,24 +45,28 @@ type provider struct {
 	singleWriter bool
 	large        bool // the database is larger than two parts and the buffers of the connection together
 
+	soakOnly bool // another provider or test covers its path in a plain run
+
 	refusal       string // the archiver must not start, and say this
 	misconfigured bool   // so a restart does not help
 }
 
 var providers = []provider{
-	{name: "Amazon S3"},
+	{name: "Amazon S3", soakOnly: true},
 	{name: "Backblaze B2", behaviors: []behavior{rejectsConditions}, singleWriter: true},
-	{name: "Cloudflare R2", behaviors: []behavior{needsEqualParts, oneWriteASecond}},
+	{name: "Cloudflare R2", behaviors: []behavior{needsEqualParts, oneWriteASecond}, soakOnly: true},
 	{name: "Cloudflare R2 with a lock", behaviors: []behavior{needsEqualParts, locks(409, "ObjectLockedByBucketPolicy")}},
-	{name: "Ceph", behaviors: []behavior{joinsSlowly}},
+	{name: "Ceph", behaviors: []behavior{joinsSlowly}, soakOnly: true},
 	{name: "Ceph behind a proxy", behaviors: []behavior{behindAProxy(joinsSlowly)}},
-	{name: "joining ends with the connection", behaviors: []behavior{joinsWhileConnected}},
-	{name: "Storj with managed encryption"},
-	{name: "ignored conditions and a lock", behaviors: []behavior{ignoresConditions, locks(403, "AccessDenied")}, singleWriter: true},
+	{name: "joining ends with the connection", behaviors: []behavior{joinsWhileConnected}, soakOnly: true},
+	{name: "Storj with managed encryption", soakOnly: true},
+	{name: "ignored conditions and a lock", behaviors: []behavior{ignoresConditions, locks(403, "AccessDenied")}, singleWriter: true,
+		soakOnly: true},
 	{name: "throttling", behaviors: []behavior{throttles}},
-	{name: "slow uplink", behaviors: []behavior{hasSlowUplink}, large: true},
+	{name: "slow uplink", behaviors: []behavior{hasSlowUplink}, large: true, soakOnly: true},
 	{name: "virtual hosts required", behaviors: []behavior{needsVirtualHost}, config: Config{VirtualHosted: true}},
-	{name: "AES256 required", behaviors: []behavior{needsEncryption("AES256", "")}, config: Config{Encryption: "AES256"}},
+	{name: "AES256 required", behaviors: []behavior{needsEncryption("AES256", "")}, config: Config{Encryption: "AES256"},
+		soakOnly: true},
 	{name: "KMS key required", behaviors: []behavior{needsEncryption("aws:kms", "key")}, config: Config{KMSKey: "key"}},
 	{name: "private CA", privateCA: true, trustsCA: true},
 
@@ -84,19 +88,22 @@ func TestProviders(t *testing.T) {
 	setEnvironment(t, "AWS_ACCESS_KEY_ID", "static", "AWS_SECRET_ACCESS_KEY", "secret")
 	for _, p := range providers {
 		t.Run(p.name, func(t *testing.T) {
+			if p.soakOnly {
+				testutil.SoakOnly(t)
+			}
 			t.Parallel()
 			clustertest.Simulate(t, p.test)
 		})
 	}
 }
 
-// serve starts the service, and returns a function that opens its bucket as a new process would.
-func (p provider) serve(t *testing.T, c *clustertest.Cluster) (open func() *Bucket) {
+// serve starts the service, and returns it with a function that opens its bucket as a new process would.
+func (p provider) serve(t *testing.T, c *clustertest.Cluster) (m *mock, open func() *Bucket) {
 	parts := partLimits{minSize: 16 << 10, count: 4}
 	if p.large {
 		parts = partLimits{minSize: 1 << 20, count: 100}
 	}
-	m := newMock()
+	m = newMock()
 	m.minPart = int(parts.minSize)
 	var intercepts []intercept
 	for _, b := range p.behaviors {
@@ -124,7 +131,7 @@ func (p provider) serve(t *testing.T, c *clustertest.Cluster) (open func() *Buck
 	server := &http.Server{Handler: m, ErrorLog: log.New(t.Output(), "", 0)}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
-	return func() *Bucket {
+	return m, func() *Bucket {
 		b, err := Open(config)
 		testutil.Must(t, err)
 		b.parts = parts
@@ -133,7 +140,7 @@ func (p provider) serve(t *testing.T, c *clustertest.Cluster) (open func() *Buck
 }
 
 func (p provider) test(t *testing.T, c *clustertest.Cluster) {
-	open := p.serve(t, c)
+	_, open := p.serve(t, c)
 	node := c.Add()
 	size := 40 << 10
 	node.Config.Memory = 16 << 20

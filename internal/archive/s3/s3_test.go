@@ -12,15 +12,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clustertest"
 )
 
 func TestBucketIsAStore(t *testing.T) {
-	b, m := openMock(t, 0)
+	b, m := openMock(t)
 	archivetest.CheckStore(t, b, 3*mockPage)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,7 +52,7 @@ func refusal(status int, code string) http.HandlerFunc {
 
 func TestTransientFailuresAreRetried(t *testing.T) {
 	testutil.SoakOnly(t)
-	b, m := openMock(t, 0)
+	b, m := openMock(t)
 	data := archivetest.Noise(1, 9<<20)
 	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 	for i, fail := range []http.HandlerFunc{refusal(409, "ConditionalRequestConflict"), refusal(503, "SlowDown"), hangUp} {
@@ -90,23 +90,23 @@ func (w *cutWriter) Write(data []byte) (int, error) {
 }
 
 func TestStalledDownloadIsResumed(t *testing.T) {
-	patient, m := openMock(t, 0)
-	data := archivetest.Noise(1, 200<<10)
-	testutil.Must(t, patient.Create(t.Context(), "object", data))
-	config := m.config()
-	config.Stall = 500 * time.Millisecond
-	b, err := Open(config)
-	testutil.Must(t, err)
-	m.failOnce(t, "GET", func(w http.ResponseWriter, r *http.Request) {
-		m.answer(&cutWriter{w, 100 << 10, r.Context().Done()}, r)
+	setEnvironment(t, "AWS_ACCESS_KEY_ID", "static", "AWS_SECRET_ACCESS_KEY", "secret")
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		m, open := provider{}.serve(t, c)
+		b := open()
+		data := archivetest.Noise(1, 200<<10)
+		testutil.Must(t, b.Create(t.Context(), "object", data))
+		m.failOnce(t, "GET", func(w http.ResponseWriter, r *http.Request) {
+			m.answer(&cutWriter{w, 100 << 10, r.Context().Done()}, r)
+		})
+		if !bytes.Equal(archivetest.Read(t, b, "object", 0, archivetest.ToEnd), data) {
+			t.Error("the object differs")
+		}
 	})
-	if !bytes.Equal(archivetest.Read(t, b, "object", 0, archivetest.ToEnd), data) {
-		t.Error("the object differs")
-	}
 }
 
 func TestErrorsAreNotMistakenForAnswers(t *testing.T) {
-	b, m := openMock(t, 0)
+	b, m := openMock(t)
 	for _, name := range []string{"a", "b", "c1", "d", "e"} {
 		testutil.Must(t, b.Create(t.Context(), name, []byte("0123456789")))
 	}
@@ -147,7 +147,7 @@ func TestErrorsAreNotMistakenForAnswers(t *testing.T) {
 }
 
 func TestStreamOfUnknownSizeGetsLargerParts(t *testing.T) {
-	b, m := openMock(t, 0)
+	b, m := openMock(t)
 	b.parts, m.minPart = partLimits{minSize: 10, count: 5}, 10
 	data := archivetest.Noise(1, 400)
 	upload := func() error { return b.Upload(t.Context(), "stream", bytes.NewReader(data), 0) }

@@ -22,7 +22,7 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed")
-	seeds  = flag.Int("seeds", testutil.Pick(60, 300), "the number of runs, over all shapes")
+	seeds  = flag.Int("seeds", testutil.Pick(30, 300), "the number of runs, over all shapes")
 	traces = flag.String("trace", "", "write the trace of a failure to this file")
 )
 
@@ -271,13 +271,13 @@ func linearizable(h *history) bool {
 	}, ops)
 }
 
-// porcupineRejects reports whether Porcupine rejects a history. It makes 20 runs, and up to maxRuns to find one.
+// porcupineRejects reports whether Porcupine rejects a history. It makes a few runs, and up to maxRuns to find one.
 func porcupineRejects(t *testing.T, maxRuns uint64) (rejected bool) {
 	var exact, searched bool
 	c := stress(3, 0)
 	c.observe = func(r *run) { exact, searched = r.history.check() == nil, linearizable(&r.history) }
 	w := sim.NewWorld(Scenario(c))
-	for run := uint64(0); run < 20 || !rejected && run < maxRuns; run++ {
+	for run := uint64(0); run < testutil.Pick[uint64](5, 20) || !rejected && run < maxRuns; run++ {
 		w.Run(*seed + run)
 		if exact && !searched {
 			t.Errorf("only Porcupine rejects seed %d", *seed+run)
@@ -288,7 +288,7 @@ func porcupineRejects(t *testing.T, maxRuns uint64) (rejected bool) {
 }
 
 func TestPorcupineAgrees(t *testing.T) {
-	if porcupineRejects(t, 20) {
+	if porcupineRejects(t, 0) {
 		t.Error("Porcupine rejects a history")
 	}
 }

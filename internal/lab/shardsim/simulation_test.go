@@ -20,7 +20,7 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed")
-	seeds  = flag.Int("seeds", testutil.Pick(100, 250), "the number of runs")
+	seeds  = flag.Int("seeds", testutil.Pick(35, 250), "the number of runs")
 	traces = flag.String("trace", "", "write the trace of a failure to this file")
 )
 

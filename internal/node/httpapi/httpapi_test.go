@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/backend/admission"
@@ -47,6 +49,8 @@ type site struct {
 func serve(t *testing.T, o Options) *site {
 	l := testutil.Listen(t)
 	o.Logger = cmp.Or(o.Logger, quiet)
+	o.Settings = config.Settings(dbtest.WithLongTimeouts(weensydb.Config(o.Settings)))
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, time.Hour)
 	s := Serve(l, o)
 	t.Cleanup(func() { s.Close() })
 	return &site{Server: s, addr: l.Addr().String()}
@@ -247,20 +251,23 @@ func TestAllow(t *testing.T) {
 // During recovery there are only the spare places, and a new connection takes that of the oldest.
 func TestConnectionLimit(t *testing.T) {
 	t.Parallel()
-	s := serve(t, Options{})
-	var stalled []net.Conn
-	for range 2 * admission.SpareConns {
-		c := testutil.Dial(t, s.addr)
-		io.WriteString(c, "GET /healthz HTTP/1.1\r\n")
-		stalled = append(stalled, c)
-	}
-	s.want(t, "/healthz", 200, "ok")
-	const kept = admission.SpareConns - 1
-	for i, c := range stalled {
-		io.WriteString(c, "Host: localhost\r\n\r\n")
-		line, err := bufio.NewReader(c).ReadString('\n')
-		if (err == nil) != (i >= len(stalled)-kept) || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("connection %d of %d: %q, %v", i, len(stalled), line, err)
+	dbtest.InTime(t, headerTimeout, func() error {
+		s := serve(t, Options{})
+		var stalled []net.Conn
+		for range 2 * admission.SpareConns {
+			c := testutil.Dial(t, s.addr)
+			io.WriteString(c, "GET /healthz HTTP/1.1\r\n")
+			stalled = append(stalled, c)
 		}
-	}
+		s.want(t, "/healthz", 200, "ok")
+		const kept = admission.SpareConns - 1
+		for i, c := range stalled {
+			io.WriteString(c, "Host: localhost\r\n\r\n")
+			line, err := bufio.NewReader(c).ReadString('\n')
+			if (err == nil) != (i >= len(stalled)-kept) || errors.Is(err, os.ErrDeadlineExceeded) {
+				return fmt.Errorf("connection %d of %d: %q, %v", i, len(stalled), line, err)
+			}
+		}
+		return nil
+	})
 }

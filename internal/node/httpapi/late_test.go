@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/late"
 	"weensydb/internal/testutil/linear"
 )
@@ -112,7 +113,8 @@ func rpcFrontEnd(ctx context.Context, s *stubs) frontEnd {
 
 // routedRig is a single node whose front ends reach the engine through route.
 func routedRig(t *testing.T, route assembly.Route) *rig {
-	db := must(assembly.Open(config.Settings{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}}, route))
+	c := dbtest.WithLongTimeouts(weensydb.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}})
+	db := must(assembly.Open(config.Settings(c), route))
 	t.Cleanup(func() { db.Close() })
 	r := &rig{site: serve(t, Options{}), db: (*weensydb.DB)(db)}
 	r.stubs = r.site.stubs(t)

@@ -74,7 +74,7 @@ func TestCallToAStoppedMember(t *testing.T) {
 
 func TestDeadlineWithoutALeader(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, nil)
 	survivor, s := c.Follower(), serve(t, Options{})
 	s.SetNode(survivor.Node)
 	for _, m := range c.Members {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
@@ -34,10 +35,13 @@ func TestWaitsBlockNoCall(t *testing.T) {
 	watches, locks := api.NewWatchServiceClient(client, r.url, grpc), api.NewLockServiceClient(client, r.url, grpc)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
-	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	hang := time.AfterFunc(testutil.Timeout, cancel) // limits each call, and not their sum
+	defer hang.Stop()
 	must(locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour}))
 	for i := range each {
+		hang.Reset(testutil.Timeout)
 		stream, err := watches.Watch(ctx, &api.WatchRequest{Prefix: []byte("other")})
 		if err != nil || !stream.Receive() {
 			t.Fatalf("watch %d did not start: %v", i, err)
@@ -45,6 +49,7 @@ func TestWaitsBlockNoCall(t *testing.T) {
 		waiting.Go(func() { locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour, Wait: hour}) })
 	}
 	r.awaitWaiters(t, each)
+	hang.Reset(testutil.Timeout)
 	_, err := api.NewKVServiceClient(client, r.url, grpc).Put(ctx, put("k", "v"))
 	testutil.Must(t, err)
 }

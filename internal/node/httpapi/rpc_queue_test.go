@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,8 +14,10 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func (s *stubs) queue() api.QueueServiceClient { return api.NewQueueServiceClient(s.client, s.url) }
@@ -25,12 +28,22 @@ func enqueue(mailbox, body string, delay *durationpb.Duration) *api.Send {
 
 // peekAll returns the messages of a mailbox, and the length of the longest page.
 func (s *stubs) peekAll(t *testing.T, mailbox string, pageSize uint32) (all []*api.PeekedMessage, longest int) {
-	for m := (&api.PeekRequest{Mailbox: mailbox, PageSize: pageSize}); ; {
-		page := must(s.queue().Peek(t.Context(), m))
+	t.Helper()
+	all, longest, err := s.tryPeekAll(t.Context(), mailbox, pageSize)
+	testutil.Must(t, err)
+	return all, longest
+}
+
+func (s *stubs) tryPeekAll(ctx context.Context, mailbox string, size uint32) (all []*api.PeekedMessage, longest int, _ error) {
+	for m := (&api.PeekRequest{Mailbox: mailbox, PageSize: size}); ; {
+		page, err := s.queue().Peek(ctx, m)
+		if err != nil {
+			return nil, 0, err
+		}
 		all = append(all, page.Messages...)
 		longest = max(longest, len(page.Messages))
 		if m.After = page.NextAfter; m.After == 0 {
-			return all, longest
+			return all, longest, nil
 		}
 	}
 }
@@ -53,7 +66,7 @@ func (s *stubs) wantMessages(t *testing.T, mailbox string, want ...string) {
 
 // checkJobs follows a job through a retry and a fan-out. Its result is stored under key.
 func checkJobs(t *testing.T, s *stubs, key string) {
-	ctx, take := t.Context(), &api.TakeRequest{Mailbox: "jobs", Ttl: hour, Wait: minute}
+	ctx, take := t.Context(), &api.TakeRequest{Mailbox: "jobs", Ttl: hour, Wait: durationpb.New(testutil.Timeout)}
 	must(s.execute(ctx, enqueue("jobs", "job", nil)))
 	first := must(s.mail.Take(ctx, take))
 	s.wantMessages(t, "jobs", "job LEASED 1")
@@ -175,7 +188,7 @@ func TestAgesOfMessagesAndLocks(t *testing.T) {
 
 func TestRetriedTakeReportsItsLease(t *testing.T) {
 	t.Parallel()
-	ctx, r := t.Context(), newRig(t, weensydb.Config{})
+	ctx, r := t.Context(), newStoppedRig(t)
 	must(r.mail.Send(ctx, &api.SendRequest{Mailbox: "m"}))
 	m := &api.TakeRequest{Mailbox: "m", Ttl: durationpb.New(30 * time.Second), RequestId: "id"}
 	first := must(r.mail.Take(ctx, m))
@@ -203,12 +216,15 @@ func TestPeekPagesWithinTheBudget(t *testing.T) {
 	if all, longest := r.peekAll(t, "small", 2); len(all) != count || longest > 2 {
 		t.Errorf("got %d messages in pages of up to %d", len(all), longest)
 	}
-	testutil.Must(t, testutil.Concurrently(callers, func(int) error {
-		if all, longest := r.peekAll(t, "large", 0); len(all) != count || longest > 2 || !bytes.Equal(all[count-1].Body, body) {
-			return fmt.Errorf("got %d messages in pages of up to %d", len(all), longest)
-		}
-		return nil
-	}))
+	dbtest.InTime(t, admission.StallGrace, func() error {
+		return testutil.Concurrently(callers, func(int) error {
+			all, longest, err := r.tryPeekAll(ctx, "large", 0)
+			if err == nil && (len(all) != count || longest > 2 || !bytes.Equal(all[count-1].Body, body)) {
+				t.Errorf("got %d messages in pages of up to %d", len(all), longest)
+			}
+			return err
+		})
+	})
 	if must(r.db.Position(ctx)) != before {
 		t.Error("Peek has logged a record")
 	}

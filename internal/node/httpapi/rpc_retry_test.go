@@ -132,7 +132,7 @@ func TestCatchesRetriesWithoutIDs(t *testing.T) {
 
 func TestRequestIDIsKeptForAMinute(t *testing.T) {
 	t.Parallel()
-	r, ctx := newRig(t, weensydb.Config{}), t.Context()
+	r, ctx := newStoppedRig(t), t.Context()
 	m := &api.IncrementRequest{Key: []byte("n"), Delta: 1, Initial: new(uint64(1)), RequestId: "id"}
 	// skip advances the clock. Any request about locks makes the server look at it.
 	skip := func(d time.Duration) {
@@ -140,13 +140,12 @@ func TestRequestIDIsKeptForAMinute(t *testing.T) {
 		must(r.locks.ListLocks(ctx, &api.ListLocksRequest{}))
 	}
 	r.skipped.Add(int64(time.Hour)) // the server has been idle, which must not count
-	began := time.Now()
 	must(r.kv.Increment(ctx, m))
 	other := &api.IncrementRequest{Key: m.Key, Delta: 2, RequestId: "id"}
 	refused(t, api.Reason_REASON_REQUEST_ID_REUSED, errOf(r.kv.Increment(ctx, other)))
 	refused(t, api.Reason_REASON_REQUEST_ID_REUSED, errOf(r.mail.Send(ctx, &api.SendRequest{Mailbox: "m", RequestId: "id"})))
 	skip(55 * time.Second)
-	if got := must(r.kv.Increment(ctx, m)).Value; got != 1 && time.Since(began) < 5*time.Second {
+	if got := must(r.kv.Increment(ctx, m)).Value; got != 1 {
 		t.Errorf("after 55 seconds, a retry made %d", got)
 	}
 	skip(10 * time.Second)
@@ -157,7 +156,7 @@ func TestRequestIDIsKeptForAMinute(t *testing.T) {
 
 func TestRetryOfAWaitingCall(t *testing.T) {
 	t.Parallel()
-	r, ctx := newRig(t, weensydb.Config{}), t.Context()
+	r, ctx := newStoppedRig(t), t.Context()
 	receive := func(mailbox, id string, wait *durationpb.Duration) func() (*api.ReceiveResponse, error) {
 		return later(func() (*api.ReceiveResponse, error) {
 			return r.mail.Receive(ctx, &api.ReceiveRequest{Mailbox: mailbox, Wait: wait, RequestId: id})

@@ -80,6 +80,15 @@ func newRig(t *testing.T, c weensydb.Config) *rig {
 	return r
 }
 
+// newStoppedRig returns a rig whose clocks advance only with skipped.
+func newStoppedRig(t *testing.T) *rig {
+	skipped, began := new(atomic.Int64), time.Now()
+	elapsed := func() time.Duration { return time.Duration(skipped.Load()) }
+	r := newRig(t, weensydb.Config{Now: func() time.Time { return began.Add(elapsed()) }, Elapsed: elapsed})
+	r.skipped = skipped
+	return r
+}
+
 // must returns a reply, or panics with the error.
 func must[T any](reply T, err error) T {
 	if err != nil {

@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -27,8 +29,7 @@ import (
 func withUser(t *testing.T, c weensydb.Config) (*site, *weensydb.DB) {
 	g := guard(t, auth.Files{AuthFile: authtest.File(t, "user secret read,write,admin")})
 	c.Dir, c.Security, c.Memcache = t.TempDir(), (*weensydb.Security)(g), []string{"127.0.0.1:0"}
-	c.RequestTimeout, c.WriteTimeout = time.Hour, time.Hour
-	s, db := serve(t, Options{Settings: config.Settings{Security: (*config.Security)(g), RequestTimeout: time.Hour, WriteTimeout: time.Hour}}), open(t, c)
+	s, db := serve(t, Options{Settings: secured(g)}), open(t, c)
 	s.SetDB(db)
 	s.want(t, "/metrics", 200, "", as("user", "secret")) // later logins need no hash
 	return s, db
@@ -244,18 +245,22 @@ func TestClosedConnectionIsFreed(t *testing.T) {
 func TestSilentClientsTimeOut(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{Settings: config.Settings{RequestTimeout: 500 * time.Millisecond, IdleTimeout: 500 * time.Millisecond}})
-	var conns []net.Conn
-	for _, input := range []string{"", "GET /healthz HTTP/1.1\r\n", "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n", hello(0) + "\x00\x00\x08\x06\x00\x00\x00\x00\x00"} {
-		conns = append(conns, send(t, s.addr, input))
-	}
-	for i, c := range conns {
-		if _, err := io.ReadAll(c); err != nil {
-			t.Errorf("connection %d: %v", i, err)
+	// A delayed request can arrive after the timeout. It then causes a reset, and is not counted.
+	testutil.Eventually(t, "an incomplete request is counted", func() bool {
+		var conns []net.Conn
+		for _, input := range []string{
+			"", "GET /healthz HTTP/1.1\r\n", "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n",
+			hello(0) + "\x00\x00\x08\x06\x00\x00\x00\x00\x00",
+		} {
+			conns = append(conns, send(t, s.addr, input))
 		}
-	}
-	if s.gate().Timeouts.Load() == 0 {
-		t.Error("the incomplete request was not counted")
-	}
+		for i, c := range conns {
+			if _, err := io.ReadAll(c); errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Fatalf("connection %d: %v", i, err)
+			}
+		}
+		return s.gate().Timeouts.Load() > 0
+	})
 	s = serve(t, Options{Settings: config.Settings{IdleTimeout: 100 * time.Millisecond}})
 	awaitFrame(t, send(t, s.addr, hello(0)), ofKind(goAwayFrame))
 }

@@ -161,7 +161,7 @@ func libraryClient(t *testing.T, handler http.HandlerFunc) *http.ClientConn {
 	t.Cleanup(func() { c.Close() })
 	socket, err := l.Accept()
 	testutil.Must(t, err)
-	serve(t, socket, handler)
+	serveWithTimeout(t, socket, handler, testutil.Timeout)
 	return c
 }
 

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	timeout     = 10 * time.Second // for reading and writing
+	timeout     = 10 * time.Second // for reading and writing, in virtual time
 	idleTimeout = time.Hour
 )
 
@@ -35,8 +35,12 @@ type server struct {
 	ended     chan struct{}
 }
 
-// serve serves socket until the test ends.
+// serve serves socket in a synctest bubble until the test ends.
 func serve(t testing.TB, socket net.Conn, handler http.HandlerFunc) *server {
+	return serveWithTimeout(t, socket, handler, timeout)
+}
+
+func serveWithTimeout(t testing.TB, socket net.Conn, handler http.HandlerFunc, timeout time.Duration) *server {
 	s := &server{allowance: admission.NewBudget(1 << 30), ended: make(chan struct{})}
 	s.meter = admission.NewMeter(s.allowance, new(admission.Place), func() { socket.Close() })
 	ctx, leave := context.WithCancel(context.Background())

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -313,11 +312,12 @@ func TestResetEndsAWaitForMemory(t *testing.T) {
 		t.Errorf("%d clients wait for memory after the reset", n)
 	}
 	budget.Refund(2 * budget.Limit())
-	testutil.Retry(t, func() error {
-		if budget.Contended() {
-			return errors.New("the client that has not reset still waits")
-		}
-		return nil
+	var got string
+	testutil.Eventually(t, "a reply to the client that has not reset", func() bool {
+		got = r.receive(halfClosed, len("END\r\n")) // the budget's timer wakes the session
+		return got != ""
 	})
-	r.expect(halfClosed, "END\r\n")
+	if got != "END\r\n" || budget.Contended() {
+		t.Errorf("got %q, and %d clients wait for memory", got, budget.Waiters())
+	}
 }

@@ -34,7 +34,7 @@ var slides string
 //go:embed testdata/verdicts.json
 var verdictsJSON []byte
 
-// TestLectureHall steps through the whole course with the key of a presentation clicker. CI samples the lessons.
+// TestLectureHall steps through the whole course with the key of a presentation clicker. A plain run samples them.
 // With TEST_LONG=1, it shows both sites on all screens. To look at one lesson:
 //
 //	TEST_FULL=1 go test -tags integration ./trace -run 'LectureHall/exported-(zoomed|phone)/^counter$' -screenshots DIR

@@ -22,7 +22,7 @@ func NeedTools(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
 		if path, err := exec.LookPath(program); err != nil || isAppleStub(path) {
-			Lacks(t, "the program "+program+"; '.ci/run tools tools-kubernetes tools-seaweedfs' installs it")
+			Lacks(t, "the program "+program+"; '.ci/soak tools' installs it")
 		}
 	}
 }

@@ -62,7 +62,7 @@ func need(t *testing.T, frameworks ...framework) {
 	for _, f := range frameworks {
 		for _, pattern := range f.needs {
 			if found, _ := filepath.Glob(pattern); len(found) == 0 { // the pattern is valid
-				testutil.Lacks(t, fmt.Sprintf("%s for %s; '.ci/run tools' installs it", pattern, f.name))
+				testutil.Lacks(t, fmt.Sprintf("%s for %s; '.ci/soak tools' installs it", pattern, f.name))
 			}
 		}
 	}

@@ -70,7 +70,7 @@ patch runtime/sema.go $'func internal_sync_nanotime() int64 {\n\treturn nanotime
 
 echo "{\"Replace\": {$overlay}}" >"$work/overlay.json"
 go test -c -vet=off -tags integration -overlay "$work/overlay.json" -o "$work/simulated.test"
-export CI=true TEST_FULL=1 # without them, some searches skip
+export TEST_FULL=1 # without it, some searches skip
 
 run() { SCHEDULE=$1 GOMAXPROCS=1 GOGC=off "$work/simulated.test" -test.run "^$search\$" -seed "$seed" -seeds 1 "${@:2}"; }
 

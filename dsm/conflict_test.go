@@ -14,7 +14,6 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/clients/lowlevel"
-	"weensydb/internal/testutil"
 )
 
 // far is an offset in another page than 0, on every kind of machine.

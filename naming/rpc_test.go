@@ -215,9 +215,7 @@ func TestRPCRights(t *testing.T) {
 }
 
 func TestRPCOnFollower(t *testing.T) {
-	if testutil.Quick() {
-		t.Skip("the cluster takes seconds to stop; runs with CI=true")
-	}
+	testutil.SoakOnly(t)
 	t.Parallel()
 	cluster := clustertest.StartCalm(t, 3, nil)
 	var names api.NameServiceClient

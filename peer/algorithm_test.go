@@ -33,9 +33,6 @@ func TestKilledUnderEachAlgorithm(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s,%s,victim=%d", c.algorithm, c.network, c.victim), func(t *testing.T) {
 			t.Parallel()
-			if testutil.Quick() && c.network != "tcp" {
-				t.Skip("one network is enough")
-			}
 			all := jobs(t, c.network, 5, each)
 			gate := all[0].File + ".killed"
 			var children []*testutil.Child
@@ -71,7 +68,7 @@ func TestAlgorithms(t *testing.T) {
 	for _, algorithm := range electedAlgorithms {
 		t.Run(string(algorithm), func(t *testing.T) {
 			t.Parallel()
-			all := join(t, "unix", 3, func(c *peer.Config) { c.Algorithm, c.TTL = algorithm, longWait/4 })
+			all := join(t, "unix", 3, func(c *peer.Config) { c.Algorithm, c.TTL = algorithm, 30*time.Second })
 			first := lock(t, all[2])
 			soon, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 			defer cancel()

@@ -148,8 +148,8 @@ func TestProcesses(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s,classic=%v", c.network, c.classic), func(t *testing.T) {
 			t.Parallel()
-			if testutil.Quick() && c.network != "tcp" {
-				t.Skip("one network is enough")
+			if c.network != "tcp" {
+				testutil.SoakOnly(t)
 			}
 			all := jobs(t, c.network, 5, c.each)
 			for i := range all {
@@ -182,9 +182,6 @@ func TestKilled(t *testing.T) {
 	for _, network := range []string{"tcp", "udp", "unix"} {
 		t.Run(network, func(t *testing.T) {
 			t.Parallel()
-			if testutil.Quick() && network != "tcp" {
-				t.Skip("one network is enough")
-			}
 			all := jobs(t, network, 5, 10)
 			for i := range all {
 				all[i].Config.TTL = 3 * time.Second

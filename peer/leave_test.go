@@ -30,7 +30,7 @@ func TestLeave(t *testing.T) {
 	}
 	for _, p := range []*Peer{second, first} {
 		p.comeWithin = 0 // for 3
-		late, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		late, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		defer cancel()
 		if err := p.Leave(late); err != nil {
 			t.Errorf("it waits for nobody: %v", err)

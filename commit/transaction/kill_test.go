@@ -131,7 +131,7 @@ func TestServerKilled(t *testing.T) {
 	a, b := startServer(t, total), startServer(t, 0)
 	config := client.Config{Addr: b.process.Addr, Timeout: 200 * time.Millisecond}
 	impatient, err := client.Open(config)
-	for err != nil && config.Timeout < time.Minute { // the timeout also limits the greeting
+	for err != nil && config.Timeout < testutil.Timeout { // the timeout also limits the greeting
 		config.Timeout *= 2
 		impatient, err = client.Open(config)
 	}

@@ -41,7 +41,7 @@ func TestTimeout(t *testing.T) {
 // TestMaxTransactions: who finds no room waits, as long as it likes, and nothing is prepared.
 func TestMaxTransactions(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
-	m := limited(t, time.Minute, a, b)
+	m := limited(t, time.Hour, a, b)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	err := m.Commit(t.Context(), transaction.Branch{Resource: "a", Prepare: func(context.Context, string) error {
@@ -62,7 +62,7 @@ func TestMaxTransactions(t *testing.T) {
 // TestClose ends a manager while a transaction prepares, and while one has been decided.
 func TestClose(t *testing.T) {
 	a, b := newAccount(100), newAccount(0)
-	m := limited(t, time.Minute, a, b)
+	m := limited(t, time.Hour, a, b)
 	err := m.Commit(t.Context(), transaction.Branch{Resource: "a", Prepare: func(ctx context.Context, id string) error {
 		go m.Close()
 		return errors.Join(a.add(-1)(ctx, id), hang(ctx, id))
@@ -72,7 +72,7 @@ func TestClose(t *testing.T) {
 	}
 	want(t, a, b, 100, 0)
 
-	m = limited(t, time.Minute, a, b)
+	m = limited(t, time.Hour, a, b)
 	b.failWith(func(call string, done bool) error {
 		if call == "commit" {
 			go m.Close()

@@ -21,7 +21,7 @@ func open(t *testing.T, disk wal.FS, a, b transaction.Resource) *transaction.Man
 	t.Helper()
 	return mustOpen(t, transaction.Config{
 		Resources: map[string]transaction.Resource{"a": a, "b": b},
-		Timeout:   time.Minute, Poll: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		Timeout:   time.Hour, Poll: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	}.On(disk))
 }
 

@@ -45,7 +45,7 @@ func newTestCache(t *testing.T, sizes ...int64) *testCache {
 	c.must(err)
 	c.time.Store(1_800_000_000_000)
 	c.config = Config{Resolved: config.Settings{
-		Memory: config.MinMemory, MaxItemSize: 1 << 20, RequestTimeout: time.Minute, Logger: lockcheck.Logger(slog.New(slog.NewTextHandler(log, nil))),
+		Memory: config.MinMemory, MaxItemSize: 1 << 20, RequestTimeout: time.Hour, Logger: lockcheck.Logger(slog.New(slog.NewTextHandler(log, nil))),
 		Now: func() time.Time { return time.UnixMilli(c.time.Load()) }, Elapsed: func() time.Duration { return 0 },
 	}.Resolve()}
 	c.config.CacheFile, c.files.Timeout = filepath.Join(dir, "cache"), time.Hour

@@ -19,7 +19,7 @@ func TestFencedTransactionIsSynced(t *testing.T) {
 	for seed := range uint64(5) {
 		disk := sim.NewDisk(seed)
 		db := openNode(t, wire.Memcache, wal.Options{FS: disk, Mode: wal.None})
-		said := tellnet(t, db, "lock a 10000\r\n", 1) + "; " + tellnet(t, db, "begin\r\nfence a 1\r\nset k 0 0 1\r\nx\r\ncommit\r\n", 6)
+		said := tellnet(t, db, "lock a 3600000\r\n", 1) + "; " + tellnet(t, db, "begin\r\nfence a 1\r\nset k 0 0 1\r\nx\r\ncommit\r\n", 6)
 		if !strings.HasPrefix(said, "LOCKED 1 ") || !strings.Contains(said, "; COMMITTED") {
 			t.Fatal(said)
 		}

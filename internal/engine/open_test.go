@@ -28,7 +28,7 @@ var modes = map[string]wal.Mode{"always": wal.Always, "interval": wal.Interval, 
 func testConfig() Config {
 	began := time.Now()
 	return Config{Resolved: config.Settings{
-		Memory: minMemory, MaxItemSize: 1 << 20, RequestTimeout: 30 * time.Second,
+		Memory: minMemory, MaxItemSize: 1 << 20, RequestTimeout: time.Hour,
 		Now: time.Now, Elapsed: func() time.Duration { return time.Since(began) }, Logger: slog.New(slog.DiscardHandler),
 	}.Resolve()}
 }

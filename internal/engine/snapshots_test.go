@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/wal"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -34,7 +35,7 @@ func TestSnapshotMakesRoom(t *testing.T) {
 		err := do(t.Context(), db.Calls, setRequest("k", make([]byte, size)))
 		if err == nil {
 			written += size
-		} else if !errors.Is(err, errs.ErrNoDisk) || time.Since(began) > 30*time.Second {
+		} else if !errors.Is(err, errs.ErrNoDisk) || time.Since(began) > testutil.Timeout {
 			t.Fatalf("after %d bytes: %v", written, err)
 		}
 	}

@@ -77,6 +77,9 @@ func TestLastingClockStepIsConfirmed(t *testing.T) {
 func TestDelayDuringClockStep(t *testing.T) {
 	for name, back := range map[string]time.Duration{"the step lasts": 0, "the step is undone": day} {
 		t.Run(name, func(t *testing.T) {
+			if back == 0 {
+				testutil.SoakOnly(t)
+			}
 			withTrustedClock(t, func(s *simDB) {
 				s.step(day)
 				send := lock.Request{Op: lock.SendAfter, Names: []string{"jobs"}, TTL: time.Hour.Milliseconds()}

@@ -96,7 +96,7 @@ func TestExplorePBFT(t *testing.T) {
 		name     string
 		world    *sim.Scenario
 		bounds   sim.Bounds
-		size     int // 0: always; 1: in CI; 2: with TEST_LONG
+		size     int // 0: always; 1: with TEST_FULL; 2: with TEST_LONG
 		violates string
 	}{
 		{"three replicas, unordered links", unordered, sim.Bounds{}, 0, ""},

@@ -29,7 +29,7 @@ func flushedArchive(t *testing.T) (d *archive.Database, keyFile string) {
 	d = &archive.Database{Store: archive.Dir(t.TempDir())}
 	a := archiver.New(archiver.Config{
 		Store: d.Store, Recipients: recipients, Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", addr) },
-		Timeout: time.Minute, Interval: 10 * time.Millisecond, BaseEvery: 50 * time.Millisecond, Keep: time.Hour,
+		Timeout: testutil.Timeout, Interval: 10 * time.Millisecond, BaseEvery: 50 * time.Millisecond, Keep: time.Hour,
 		Log: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	ctx, stop := context.WithCancel(t.Context())

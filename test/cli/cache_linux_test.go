@@ -61,7 +61,7 @@ func (c cacheProcess) reconnect(t *testing.T) *cacheProcess {
 
 func (c *cacheProcess) send(request string) {
 	c.t.Helper()
-	c.conn.SetDeadline(time.Now().Add(clitest.Patience))
+	c.conn.SetDeadline(time.Now().Add(testutil.Timeout))
 	_, err := io.WriteString(c.conn, request)
 	check(c.t, err)
 }

@@ -133,7 +133,6 @@ func TestElect(t *testing.T) {
 // says bye and exits with that code.
 func terminated(t *testing.T, code int, args ...string) {
 	t.Helper()
-	t.Setenv("WEENSYDB_TIMEOUT", "30s")
 	script := fmt.Sprintf(`trap 'echo bye; exit %d' TERM; echo ready; while :; do sleep 0.01; done`, code)
 	// The shell's standard output must arrive while it runs. Expect reads only standard error.
 	redirected := append([]string{"-c", `exec "$weensydb" "$@" >&2`, "sh"}, args...)

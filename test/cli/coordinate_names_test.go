@@ -5,9 +5,9 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+	"time"
 
 	"weensydb"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/naming"
@@ -39,7 +39,7 @@ func TestResolveWatch(t *testing.T) {
 	clitest.NeedShell(t)
 	db, memcache := clitest.OpenIn(t, t.TempDir())
 	t.Setenv("WEENSYDB_SERVER", memcache)
-	r, err := naming.Register(t.Context(), db, "web", naming.Endpoint{Addr: "a:1", TTL: testutil.Timeout})
+	r, err := naming.Register(t.Context(), db, "web", naming.Endpoint{Addr: "a:1", TTL: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func fillMemcached(t *testing.T, addr string, n int, random *rand.Rand) map[stri
 	if err := out.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	conn.SetReadDeadline(time.Now().Add(clitest.Patience))
+	conn.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	if reply, err := bufio.NewReader(conn).ReadString('\n'); err != nil || reply != "MN\r\n" {
 		t.Fatalf("%q %v", reply, err)
 	}
@@ -102,7 +102,7 @@ func fillMemcached(t *testing.T, addr string, n int, random *rand.Rand) map[stri
 // readExpiries takes from memcached when its items expire.
 func readExpiries(t *testing.T, addr string, items map[string]movedValue) {
 	t.Helper()
-	c, err := remote.Security{}.Dial(addr, clitest.Patience)
+	c, err := remote.Security{}.Dial(addr, testutil.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,13 +128,13 @@ func readExpiries(t *testing.T, addr string, items map[string]movedValue) {
 // second, is behind that of this machine at the moment at which it moves on.
 func clockOf(t *testing.T, addr string) (behind int64) {
 	t.Helper()
-	c, err := remote.Security{}.Dial(addr, clitest.Patience)
+	c, err := remote.Security{}.Dial(addr, testutil.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	first := int64(0)
-	for end := time.Now().Add(clitest.Patience); ; {
+	for end := time.Now().Add(testutil.Timeout); ; {
 		now, here := int64(0), time.Now().UnixMilli()
 		err := c.List(c.Dialect.AppendStats(nil, ""), wire.ReplyStat, func(r *wire.Reply) error {
 			fmt.Sscanf(string(r.Rest), "time %d", &now)

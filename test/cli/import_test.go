@@ -302,9 +302,7 @@ func TestImportEveryKeyByte(t *testing.T) {
 }
 
 func TestImportLargeItems(t *testing.T) {
-	if testutil.Quick() {
-		t.Skip("needs 30 MiB of JSON to exceed the limits")
-	}
+	testutil.SoakOnly(t)
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 16 << 20, MaxItemSize: 3 << 19})
 	line := func(key int, text string, n int) string {
 		return fmt.Sprintf(`{"key":"%d","value":"%s"}`+"\n", key, strings.Repeat(text, n))

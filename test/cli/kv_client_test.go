@@ -36,7 +36,7 @@ func TestOddServers(t *testing.T) {
 		{"no end", clitest.Script(t, weensy, configured, "VALUE k 1 #1\r\nx\r\nSTORED #1\r\n"), exit.CodeRefused, "STORED #1"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
-			timeout := clitest.Patience.String()
+			timeout := testutil.Timeout.String()
 			if c.name == "silence" {
 				timeout = "1s"
 			}

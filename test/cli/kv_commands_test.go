@@ -9,6 +9,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -92,7 +93,7 @@ func TestCommands(t *testing.T) {
 // TestListing covers keys, stats and version.
 func TestListing(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
-	c, err := remote.Security{}.Dial(weensy, clitest.Patience)
+	c, err := remote.Security{}.Dial(weensy, testutil.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ func TestLabExport(t *testing.T) {
 	says(t, exit.CodeRefused, "not empty", "lab", "export", dir)
 	check(t, os.WriteFile(filepath.Join(dir, "data", "weensydb-chapters.js"), nil, 0o600)) // an interrupted export
 
-	// The export runs the whole course, which can take longer than clitest.Patience under the race detector.
+	// The export runs the whole course, which can take longer than testutil.Timeout under the race detector.
 	export := exec.Command(os.Args[0], "lab", "export", dir)
 	export.Env = append(os.Environ(), clitest.AsProgram+"=yes")
 	testutil.Output(t, export)

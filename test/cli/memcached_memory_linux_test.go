@@ -18,7 +18,6 @@ import (
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
-	"weensydb/internal/testutil/clitest"
 )
 
 // A memoryGauge samples the anonymous memory of a process, plus the memory of its file on tmpfs.
@@ -101,7 +100,7 @@ func TestMemcachedStaysWithinItsMemory(t *testing.T) {
 	var running sync.WaitGroup
 	for client := range clients {
 		conn := tls.Client(testutil.Dial(t, secure), ca.Client())
-		conn.SetDeadline(time.Now().Add(clitest.Patience))
+		conn.SetDeadline(time.Now().Add(testutil.Timeout))
 		running.Go(func() {
 			defer conn.Close()
 			if err := useLargeValues(conn, client, each); err != nil {

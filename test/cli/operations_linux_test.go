@@ -99,7 +99,7 @@ func fullSocket(t *testing.T) *net.UnixConn {
 	conn, err := net.ListenUnixgram(addr.Net, addr)
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
-	check(t, conn.SetDeadline(time.Now().Add(clitest.Patience)))
+	check(t, conn.SetDeadline(time.Now().Add(testutil.Timeout)))
 	for err != syscall.EAGAIN { // a sender for each message, or its own buffer would fill first
 		check(t, err)
 		var fd int
@@ -123,7 +123,7 @@ func TestServeLifecycle(t *testing.T) {
 	c := clitest.StartAs(t, exec.Command("env", "NOTIFY_SOCKET="+systemd.LocalAddr().String(), os.Args[0],
 		"serve", "--dir", dir, "--weensy=", "--memcache=127.0.0.1:0", "--http", web, "--pprof"))
 	status := func(path string) int {
-		reply, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: clitest.Patience}).Get("http://" + web + path)
+		reply, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testutil.Timeout}).Get("http://" + web + path)
 		if err != nil {
 			return 0
 		}

@@ -138,7 +138,7 @@ func TestAgreeWhilePrimaryIsKilled(t *testing.T) {
 	peers[0].kill()
 
 	want := []string{"1 before"}
-	for i := range testutil.Size(24, 300, 300) { // more than a frame; in CI, more than a snapshot's metadata
+	for i := range testutil.Size(24, 300, 300) { // more than a frame; in the soak, more than a snapshot's metadata
 		line := fmt.Sprintf("%0*d", byzantine.MaxValue, i)
 		want = append(want, "3 "+line)
 		peers[2].propose(line)

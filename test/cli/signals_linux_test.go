@@ -22,7 +22,7 @@ import (
 // startOnSocket starts a server whose output goes to out, and connects to it.
 func startOnSocket(t *testing.T, out *os.File) (*exec.Cmd, net.Conn) {
 	socket := filepath.Join(testutil.SocketDir(t), "s")
-	ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, os.Args[0], "serve", "--cache", "--memory=16Mi", "--weensy=", "--memcache=unix:"+socket)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), clitest.AsProgram+"=yes"), out, out

@@ -120,8 +120,8 @@ func TestGrpcurl(t *testing.T) {
 		{"follower", serveFollower, secure, "-cacert=" + ca.CertFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if testutil.Quick() && (c.name == "password" || c.name == "TLS") {
-				t.Skip("the follower has both; CI=true runs this too")
+			if c.name == "password" || c.name == "TLS" {
+				testutil.SoakOnly(t) // the follower has both
 			}
 			t.Parallel()
 			g := grpcurl{t, []string{c.transport}, c.serve(t, c.flags...)}

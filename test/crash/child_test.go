@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/backend/config"
@@ -47,7 +46,7 @@ func (o orders) config() weensydb.Config {
 		Memory:       32 << 20,
 		MaxItemSize:  256 << 10,
 		SegmentSize:  1 << 20,
-		DrainTimeout: 5 * time.Second,
+		DrainTimeout: testutil.Timeout,
 		Logger:       slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}
 	if o.Sockets {

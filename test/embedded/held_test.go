@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestHeld: who needs a key that a prepared transaction holds gets ErrHeld after
 // Config.RequestTimeout, or when its context ends, and otherwise what the transaction has left.
 func TestHeld(t *testing.T) {
 	db := openEmbedded(t, weensydb.Config{RequestTimeout: 50 * time.Millisecond})
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testutil.Timeout)
 	defer cancel()
 	set := func(tx *weensydb.Tx) error { return tx.Set("k", []byte("new")) }
 	must(t, db.Set(ctx, "k", []byte("old")))

@@ -19,7 +19,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"weensydb/internal/testutil"
-	"weensydb/internal/testutil/clitest"
 	"weensydb/sim"
 )
 
@@ -71,7 +70,7 @@ func stopServing(server *fuse.Server, dir string) error {
 	select {
 	case <-stopped:
 		return nil
-	case <-time.After(clitest.Patience):
+	case <-time.After(testutil.Timeout):
 		return errors.New("the file system is still in use")
 	}
 }

@@ -77,7 +77,7 @@ func call(t *testing.T, addr string) *caller {
 // reads.
 func (c *caller) ask(request string) string {
 	c.t.Helper()
-	c.conn.SetDeadline(time.Now().Add(clitest.Patience))
+	c.conn.SetDeadline(time.Now().Add(testutil.Timeout))
 	if _, err := io.WriteString(c.conn, request); err != nil {
 		c.t.Fatal(err)
 	}

@@ -22,7 +22,6 @@ import (
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
-	"weensydb/internal/testutil/clitest"
 )
 
 // inject lets system calls of a process fail from now on, all of its threads'.
@@ -68,7 +67,7 @@ func attach(t *testing.T, pid int, args ...string) *exec.Cmd {
 		cmd.Process.Kill() // fails if it has ended, with its process
 		cmd.Wait()
 	})
-	if err := stderr.SetReadDeadline(time.Now().Add(clitest.Patience)); err != nil {
+	if err := stderr.SetReadDeadline(time.Now().Add(testutil.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	line, err := bufio.NewReader(stderr).ReadString('\n')

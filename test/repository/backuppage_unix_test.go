@@ -17,7 +17,7 @@ import (
 func TestDeletedData(t *testing.T) {
 	t.Parallel()
 	dir, addr := t.TempDir(), testutil.ReserveAddr(t)
-	sh := startShell(t, []string{"sh"}, dir, installed(t), "WEENSYDB_SERVER="+addr, "WEENSYDB_TIMEOUT=30s")
+	sh := startShell(t, []string{"sh"}, dir, installed(t), "WEENSYDB_SERVER="+addr)
 	blocks := slices.DeleteFunc(blocksOf(string(mustRead(repository, "docs/backup.md"))), func(b block) bool { return !usesArchive(b) })
 	run := func(command string, want ...string) error {
 		output, err := sh.run(command)

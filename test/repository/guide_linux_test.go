@@ -18,8 +18,8 @@ func manualPage(name string) string { return string(mustRead(repository, "docs/"
 // sixNodes are the nodes of the guide's description.
 var sixNodes = []string{"db1", "db2", "db3", "db4", "db5", "db6"}
 
-// TestGuide follows the guide from docs/production.md to its end, on one set of machines. CI stops after
-// the first page.
+// TestGuide follows the guide from docs/production.md to its end, on one set of machines. A plain run stops
+// after the first page.
 func TestGuide(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached", "jq", "ss")

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil/dbtest"
@@ -37,8 +36,7 @@ func playProtocolPage(t *testing.T, page string) {
 		t.Run(fmt.Sprint("line ", b.line), func(t *testing.T) {
 			db := dbtest.Open(t, weensydb.Config{Weensy: []string{"127.0.0.1:0"}, Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
 			p := &player{
-				ports:   map[string]string{"6162": portOf(t, db.WeensyAddr()), "11211": portOf(t, db.MemcacheAddr())},
-				timeout: 30 * time.Second,
+				ports: map[string]string{"6162": portOf(t, db.WeensyAddr()), "11211": portOf(t, db.MemcacheAddr())},
 			}
 			if err := p.play(b); err != nil {
 				t.Errorf("%s %v", page, err)

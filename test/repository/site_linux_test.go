@@ -49,7 +49,7 @@ func newSite(t *testing.T, names ...string) *site {
 		root := filepath.Join(s.dir, name)
 		env := []string{
 			path, "source=" + source, "machine=" + root, "HOME=" + root + "/root",
-			"no_proxy=*", "TZ=UTC", "WEENSYDB_TIMEOUT=50s",
+			"no_proxy=*", "TZ=UTC", "WEENSYDB_TIMEOUT=" + testutil.Timeout.String(),
 		}
 		machine := startShell(t, append(enter, "unshare", "--net", "--mount", "sh"), s.dir, env...)
 		s.machines[name] = machine

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -54,12 +55,11 @@ func blocksOf(markdown string) []block {
 // puts those in their place, in commands and in what is expected. A server that
 // is started again has other ports.
 type player struct {
-	ports   map[string]string // the default port to the one in use, "" until it is known
-	env     []string          // of commands
-	at      string            // where commands run; "": in the repository
-	dir     string            // in the place of weensydb-data, in commands
-	server  *exec.Cmd         // what a "serve" command started
-	timeout time.Duration     // for an answer
+	ports  map[string]string // the default port to the one in use, "" until it is known
+	env    []string          // of commands
+	at     string            // where commands run; "": in the repository
+	dir    string            // in the place of weensydb-data, in commands
+	server *exec.Cmd         // what a "serve" command started
 }
 
 const loopback = "127.0.0.1:"
@@ -69,10 +69,9 @@ const loopback = "127.0.0.1:"
 func newPlayer(t *testing.T, path, dir string) *player {
 	t.Helper()
 	p := &player{
-		ports:   map[string]string{"6162": "", "11211": ""},
-		env:     []string{path, "WEENSYDB_WEENSY=127.0.0.1:0", "WEENSYDB_MEMCACHE=127.0.0.1:0", "WEENSYDB_DIR=" + dir},
-		dir:     dir,
-		timeout: 30 * time.Second,
+		ports: map[string]string{"6162": "", "11211": ""},
+		env:   []string{path, "WEENSYDB_WEENSY=127.0.0.1:0", "WEENSYDB_MEMCACHE=127.0.0.1:0", "WEENSYDB_DIR=" + dir},
+		dir:   dir,
 	}
 	t.Cleanup(func() {
 		if err := p.stop(); err != nil {
@@ -118,8 +117,8 @@ func (p *player) playRaw(b block) error {
 	stdout, screen := net.Pipe()
 	defer keyboard.Close()
 	defer screen.Close()
-	keyboard.SetDeadline(time.Now().Add(p.timeout))
-	screen.SetDeadline(time.Now().Add(p.timeout))
+	keyboard.SetDeadline(time.Now().Add(testutil.Timeout))
+	screen.SetDeadline(time.Now().Add(testutil.Timeout))
 	go func() {
 		defer stdout.Close()
 		clitest.Run(args, stdin, stdout, stdout) // an error is unexpected output
@@ -173,13 +172,10 @@ func (p *player) command(line string) *exec.Cmd {
 	return cmd
 }
 
-// longCommand bounds a command, which may have to build the program first.
-const longCommand = 2 * time.Minute
-
 func (p *player) run(command string, expected []string) error {
 	cmd := p.command(command)
 	cmd.WaitDelay = 10 * time.Second // what it has left behind may have its output
-	late := time.AfterFunc(longCommand, func() { cmd.Process.Kill() })
+	late := time.AfterFunc(testutil.Timeout, func() { cmd.Process.Kill() })
 	defer late.Stop()
 	output, err := cmd.CombinedOutput()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
@@ -220,7 +216,7 @@ func (p *player) serve(command string, expected []string) error {
 		return err
 	}
 	p.server = cmd
-	if err := output.SetReadDeadline(time.Now().Add(p.timeout)); err != nil {
+	if err := output.SetReadDeadline(time.Now().Add(testutil.Timeout)); err != nil {
 		return err
 	}
 	e := expecter{in: bufio.NewReader(output), player: p}

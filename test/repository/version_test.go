@@ -30,11 +30,11 @@ func TestStampedVersion(t *testing.T) {
 	}
 	defer server.Wait()
 	defer server.Process.Kill()
-	defer time.AfterFunc(time.Minute, func() { server.Process.Kill() }).Stop()
+	defer time.AfterFunc(testutil.Timeout, func() { server.Process.Kill() }).Stop()
 	if banner, err := bufio.NewReader(stderr).ReadString('\n'); banner != "weensydb 7.8.9+a\n" {
 		t.Fatalf("serve prints %q, %v", banner, err)
 	}
-	if got := testutil.Output(t, exec.Command(program, "version", "--server", addr, "--timeout=1m")); got != "client 7.8.9+a\nserver 1.6.45-weensydb-7.8.9\n" {
+	if got := testutil.Output(t, exec.Command(program, "version", "--server", addr)); got != "client 7.8.9+a\nserver 1.6.45-weensydb-7.8.9\n" {
 		t.Errorf("version prints %q", got)
 	}
 	if got := testutil.Output(t, exec.Command(program, "--version")); got != "7.8.9+a\n" {

@@ -37,7 +37,7 @@ func TestBenchInterrupted(t *testing.T) {
 	var stdout bytes.Buffer
 	s := session.New(nil, &stdout, os.Stderr)
 	c := Command{
-		Target: session.Target{Server: memcache, Timeout: time.Minute}, Connections: 2, Pipeline: 1, Threads: 1,
+		Target: session.Target{Server: memcache, Timeout: testutil.Timeout}, Connections: 2, Pipeline: 1, Threads: 1,
 		Keys: 10, KeySize: "16", ValueSize: "10", Reads: 1, Page: 1, Fill: true, JSON: true, Time: time.Hour,
 	}
 	err := c.run(ctx, s)

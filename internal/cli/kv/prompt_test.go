@@ -50,7 +50,7 @@ func TestSplitWords(t *testing.T) {
 // testPrompt is a prompt whose output is kept.
 func testPrompt(server string) (p *prompt, stdout, stderr *bytes.Buffer) {
 	stdout, stderr = new(bytes.Buffer), new(bytes.Buffer)
-	p = newPrompt(session.New(nil, stdout, stderr), session.Target{Server: server, Timeout: clitest.Patience})
+	p = newPrompt(session.New(nil, stdout, stderr), session.Target{Server: server, Timeout: testutil.Timeout})
 	return p, stdout, stderr
 }
 

@@ -19,7 +19,7 @@ import (
 func TestImportBatchesRepeatedKeys(t *testing.T) {
 	_, target := clitest.Open(t)
 	for _, hangUp := range []bool{false, true} {
-		c, err := remote.Security{}.Dial(clitest.Interfere(t, target, "ms", wire.ErrNoMemory, hangUp), clitest.Patience)
+		c, err := remote.Security{}.Dial(clitest.Interfere(t, target, "ms", wire.ErrNoMemory, hangUp), testutil.Timeout)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 func TestImportBeginsDuringAnElection(t *testing.T) {
 	_, target := clitest.Open(t)
 	cluster := clitest.Interfere(t, target, "identity", "IDENTITY 00000000000000ab", false)
-	c, err := remote.Security{}.Dial(clitest.Interfere(t, cluster, "identity", wire.ErrNoLeader, false), clitest.Patience)
+	c, err := remote.Security{}.Dial(clitest.Interfere(t, cluster, "identity", wire.ErrNoLeader, false), testutil.Timeout)
 	testutil.Must(t, err)
 	defer c.Close()
 	if found, err := isCluster(c); !found {
@@ -55,7 +55,7 @@ func TestImportBeginsDuringAnElection(t *testing.T) {
 
 func TestImportEndsIfTheKindOfServerIsUnknown(t *testing.T) {
 	_, target := clitest.Open(t)
-	c, err := remote.Security{}.Dial(target, clitest.Patience)
+	c, err := remote.Security{}.Dial(target, testutil.Timeout)
 	testutil.Must(t, err)
 	c.Close()
 	if _, err := isCluster(c); err == nil {
@@ -67,7 +67,7 @@ func TestImportEndsIfTheKindOfServerIsUnknown(t *testing.T) {
 func TestImportLeavesAClientsItemAlone(t *testing.T) {
 	_, target := clitest.Open(t)
 	clitest.Ask(t, target, "set k 0 0 1\r\nv")
-	c, err := remote.Security{}.Dial(clitest.Interfere(t, target, "ms", "NF", false), clitest.Patience)
+	c, err := remote.Security{}.Dial(clitest.Interfere(t, target, "ms", "NF", false), testutil.Timeout)
 	testutil.Must(t, err)
 	defer c.Close()
 	i := newImporter(c, &Tally{Options: Options{IfAbsent: true}, Out: io.Discard})
@@ -82,7 +82,7 @@ func TestImportLeavesAClientsItemAlone(t *testing.T) {
 func TestImportReconnectsWithNoWait(t *testing.T) {
 	_, target := clitest.Open(t)
 	testutil.Talk(t, testutil.Dial(t, target), "begin\r\nset k 0 0 1\r\n1\r\nprepare t\r\n", "OK\r\nQUEUED\r\nSTORED\r\n")
-	c, err := remote.Security{}.Dial(target, clitest.Patience)
+	c, err := remote.Security{}.Dial(target, testutil.Timeout)
 	testutil.Must(t, err)
 	defer func() { c.Close() }()
 	c.Broken = true
@@ -116,7 +116,7 @@ func TestImportReportsDeletedValues(t *testing.T) {
 		{full, "too large", 1 << 20, true},
 		{full, "out of memory", 400 << 10, true},
 	} {
-		conn, err := remote.Security{}.Dial(c.target, clitest.Patience)
+		conn, err := remote.Security{}.Dial(c.target, testutil.Timeout)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,12 +54,12 @@ func TestFetchRequest(t *testing.T) {
 func TestOtherServerWithTheSameClientPort(t *testing.T) {
 	_, source := clitest.Open(t)
 	_, target := clitest.Open(t)
-	conn, err := remote.Security{}.Dial(target, clitest.Patience)
+	conn, err := remote.Security{}.Dial(target, testutil.Timeout)
 	testutil.Must(t, err)
 	defer conn.Close()
 	conns := fmt.Sprintf("STAT 9:addr tcp:%s\r\nSTAT 9:listen_addr tcp:%s\r\nEND", conn.Conn.LocalAddr(), source)
 	for addr, want := range map[string]bool{clitest.Interfere(t, source, "stats conns", conns, false): false, target: true} {
-		m, err := OpenMemcached("source", addr, remote.Security{}, clitest.Patience)
+		m, err := OpenMemcached("source", addr, remote.Security{}, testutil.Timeout)
 		testutil.Must(t, err)
 		if got := m.IsServerOf(conn); got != want {
 			t.Errorf("IsServerOf is %t, want %t", got, want)

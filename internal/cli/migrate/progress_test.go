@@ -25,7 +25,7 @@ func expectProgress(t *testing.T, want ...[2]int64) Progress {
 
 func TestListingProgress(t *testing.T) {
 	_, source := clitest.Open(t)
-	conn, err := remote.Security{}.Dial(source, clitest.Patience)
+	conn, err := remote.Security{}.Dial(source, testutil.Timeout)
 	testutil.Must(t, err)
 	defer conn.Close()
 	for _, key := range []string{"a", "b"} {
@@ -33,7 +33,7 @@ func TestListingProgress(t *testing.T) {
 		testutil.Must(t, err)
 	}
 	for addr, total := range map[string]int64{source: 2, clitest.Interfere(t, source, "stats", "ERROR", false): 0} {
-		m, err := OpenMemcached("source", addr, remote.Security{}, clitest.Patience)
+		m, err := OpenMemcached("source", addr, remote.Security{}, testutil.Timeout)
 		testutil.Must(t, err)
 		testutil.Must(t, m.ListKeys(expectProgress(t, [2]int64{1, total}, [2]int64{2, total})))
 		m.Close()
@@ -42,7 +42,7 @@ func TestListingProgress(t *testing.T) {
 
 func TestMessageProgress(t *testing.T) {
 	_, target := clitest.Open(t)
-	conn, err := remote.Security{}.Dial(target, clitest.Patience)
+	conn, err := remote.Security{}.Dial(target, testutil.Timeout)
 	testutil.Must(t, err)
 	defer conn.Close()
 	b, err := newBacklog()

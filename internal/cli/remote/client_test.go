@@ -10,7 +10,7 @@ import (
 
 func TestAlive(t *testing.T) {
 	addr, _ := clitest.Open(t)
-	c, err := (Security{}).Dial(addr, clitest.Patience)
+	c, err := (Security{}).Dial(addr, testutil.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestAlive(t *testing.T) {
 	if c.Alive() {
 		t.Error("a closed connection")
 	}
-	c, err = Security{}.DialRaw(clitest.Script(t, "ERROR\r\n"), clitest.Patience) // which closes afterwards
+	c, err = Security{}.DialRaw(clitest.Script(t, "ERROR\r\n"), testutil.Timeout) // which closes afterwards
 	if err != nil {
 		t.Fatal(err)
 	}

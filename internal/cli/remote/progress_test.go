@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"net"
 	"testing"
+	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
@@ -21,7 +22,7 @@ func TestAskSnapshotSkipsProgress(t *testing.T) {
 		defer conn.Close()
 		for lines := bufio.NewScanner(conn); lines.Scan(); {
 			reply := "ERROR\r\n"
-			if lines.Text() == "snapshot progress 7500" {
+			if lines.Text() == "snapshot progress 900000" {
 				reply = "PROGRESS\r\nPROGRESS\r\nSNAPSHOT 7 100\r\n"
 			}
 			for _, b := range []byte(reply) {
@@ -29,7 +30,7 @@ func TestAskSnapshotSkipsProgress(t *testing.T) {
 			}
 		}
 	}()
-	c, err := (Security{}).Dial(l.Addr().String(), testutil.Timeout)
+	c, err := (Security{}).Dial(l.Addr().String(), time.Hour) // progress is due after a quarter of it
 	testutil.Must(t, err)
 	defer c.Close()
 	if r, err := c.AskSnapshot("snapshot", wire.ReplySnapshot); err != nil || r.ID != 7 {

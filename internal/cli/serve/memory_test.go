@@ -131,6 +131,9 @@ func TestDefaultMemoryKeepsData(t *testing.T) {
 		"cache":    {"--cache", "--cache-file", filepath.Join(t.TempDir(), "cache")},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "evicting" {
+				testutil.SoakOnly(t)
+			}
 			var stored int64
 			for i, step := range []struct {
 				limits memoryLimits

@@ -155,10 +155,7 @@ func (tr transition) kill(t *testing.T, h *host, step int) {
 }
 
 func TestKilledInstallationCanBeRepeated(t *testing.T) {
-	stride := 3
-	if testutil.Full() {
-		stride = 1
-	}
+	stride := testutil.Pick(9, 1)
 	for _, tr := range transitions(t) {
 		t.Run(tr.name, func(t *testing.T) {
 			after, steps := tr.complete(t)

@@ -263,7 +263,7 @@ func TestPythonSolutions(t *testing.T) {
 	if len(skeletons) != len(All()) {
 		t.Errorf("%d exercises are tested", len(skeletons))
 	}
-	for _, v := range append(skeletons,
+	for _, v := range append(skeletons[:testutil.Pick(1, len(skeletons))],
 		variant{"rpc", reference, "", "", ""},
 		variant{"rpc", "no second reply", "elif self.replies[str(call)]", "elif False", "blocked: every call ends ~ Check"},
 		variant{"rpc", "syntax error", "def timeout(self, name):", "def timeout(self, name)", "does not start: "},

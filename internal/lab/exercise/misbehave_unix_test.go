@@ -64,7 +64,7 @@ func TestMisbehavingPrograms(t *testing.T) {
 		{"invalid reply: a timer of 1e+30 ms", replying(",'timers':[{'name':'t','ms':1e30}]")},
 		{`invalid reply: the notice "done"`, replying(",'notify':[{'name':'done'}]")},
 	} {
-		timeout := time.Minute
+		timeout := testutil.Timeout
 		if c.want == "hangs: " {
 			timeout = 20 * time.Millisecond
 		}
@@ -114,7 +114,7 @@ func TestEveryOutageIsPlayed(t *testing.T) {
 		}
 		r.Invariants = nil
 	}}}
-	p := e.Grade(t.Context(), Program{Command: []string{"sh", "-c", replying("")}, Timeout: time.Minute}, 1, func(Stage) {})
+	p := e.Grade(t.Context(), Program{Command: []string{"sh", "-c", replying("")}, Timeout: testutil.Timeout}, 1, func(Stage) {})
 	for i := range outageCases {
 		if !played[i] {
 			t.Fatalf("case %d is not played: %v", i, p)

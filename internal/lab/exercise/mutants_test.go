@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 )
@@ -147,7 +146,7 @@ func build(t *testing.T, dir string) Program {
 	if check(t, err); p != nil {
 		t.Fatal(p, p.Stderr)
 	}
-	program.Timeout = time.Minute
+	program.Timeout = testutil.Timeout
 	if _, err := os.Stat(filepath.Join(dir, "solution.py")); err == nil {
 		python, err := interpreter()
 		check(t, err)

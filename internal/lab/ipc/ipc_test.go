@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // The clock of Windows advances every 0.5 to 15.6 ms.
@@ -24,7 +26,7 @@ func TestCoarseClock(t *testing.T) {
 				},
 			}
 			var r Result
-			err := p.sample(t.Context(), Config{Size: 8, Count: count, Duration: 1, Timeout: time.Minute}, &r, func() {})
+			err := p.sample(t.Context(), Config{Size: 8, Count: count, Duration: 1, Timeout: testutil.Timeout}, &r, func() {})
 			deviation := max(math.Abs(r.Median-float64(cost)), math.Abs(r.P99-float64(cost)))
 			if err != nil || deviation > float64(cost)/10 {
 				t.Errorf("tick %v, count %d: %+v, %v", tick, count, r, err)

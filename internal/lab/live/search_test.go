@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"weensydb/internal/lab"
-	"weensydb/internal/lab/course"
 	"weensydb/internal/testutil"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -40,10 +39,7 @@ type search struct {
 func TestTwoClicks(t *testing.T) {
 	testutil.Sequential(t)
 	seed := testutil.Seed(t)
-	for _, l := range course.Lessons() {
-		if !hasVariations(l) {
-			continue
-		}
+	for _, l := range lessonsToVary(2) {
 		t.Run(l.ID, func(t *testing.T) {
 			t.Parallel()
 			s := search{newTrial(t, l.ID), rand.New(rand.NewPCG(seed, 0)), 2, map[string]bool{}, map[lab.Outcome]int{}}

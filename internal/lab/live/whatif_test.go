@@ -30,6 +30,16 @@ func newTrial(t *testing.T, id string) trial {
 	return trial{t, l, p, strings.Fields(strings.Join(l.Picture.Layout, " "))}
 }
 
+// lessonsToVary returns the lessons that have variations. A plain run takes a quarter of them, which part selects.
+func lessonsToVary(part int) (lessons []*course.Lesson) {
+	for i, l := range course.Lessons() {
+		if hasVariations(l) && (testutil.Full() || i%4 == part) {
+			lessons = append(lessons, l)
+		}
+	}
+	return lessons
+}
+
 func (t trial) click(from *performance, do, target string, row int) *performance {
 	t.Helper()
 	query := url.Values{"faults": {from.Summary.script()}, "do": {do}, "target": {target}, "row": {fmt.Sprint(row)}}
@@ -118,10 +128,7 @@ func (t trial) checkNames(v *performance) {
 
 // TestVariations checks the verdicts of all lessons. With -v, it prints them for reading.
 func TestVariations(t *testing.T) {
-	for _, l := range course.Lessons() {
-		if !hasVariations(l) {
-			continue
-		}
+	for _, l := range lessonsToVary(0) {
 		t.Run(l.ID, func(test *testing.T) {
 			test.Parallel()
 			t := newTrial(test, l.ID)

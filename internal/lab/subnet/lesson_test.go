@@ -37,7 +37,7 @@ func checkClasses(text string) error {
 	if len(cards) != 6 {
 		return fmt.Errorf("%d cards, want three classes in two steps", len(cards))
 	}
-	for i := range 1 << 16 {
+	for i := 0; i < 1<<16; i += testutil.Pick(15, 1) { // a sample still has each value of each byte
 		a := [4]byte{byte(i >> 8), byte(i), 1, 1}
 		output := subnet.Describe(netip.PrefixFrom(netip.AddrFrom4(a), 32))
 		for _, card := range cards {

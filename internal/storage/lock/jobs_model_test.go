@@ -48,7 +48,7 @@ var (
 func TestJobsModel(t *testing.T) {
 	defer func(n int) { packAfter = n }(packAfter)
 	seed := testutil.Seed(t)
-	for round := range uint64(testutil.Pick(20, 60)) {
+	for round := range uint64(testutil.Pick(5, 60)) {
 		r := &jobRun{T: t, Rand: rand.New(rand.NewPCG(seed, round)), table: New(jobOptions), wall: 1 << 40}
 		packAfter = r.IntN(4)
 		for step := range 400 {

@@ -10,7 +10,7 @@ import (
 
 // Only a few of the new sessions are ever read, so misses alone would hardly move the boundary between the chains.
 func TestAbandonedItemsMakeRoomByAge(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestRespiteEnds
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		turnover := e.abandon(sessionSize, 2)
 		for i := range 2 * 2 * evictingMemory / sessionSize { // Each gets the most visits that an item can have.

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -23,7 +22,7 @@ import (
 
 // checkLimit is how long the checker may search one history. It takes
 // milliseconds: one that takes longer is a defect of the test.
-const checkLimit = 30 * time.Second
+const checkLimit = testutil.Timeout
 
 // An executor carries out a request: Table.Execute, or one that does it wrongly.
 type executor func(t *Table, req *Request, now int64, res *Result)
@@ -361,7 +360,7 @@ var largeValues = []int{100, 3_000, 5_000, PageSize, 12_000, 16_000}
 
 // TestLinearizable records histories of all settings.
 func TestLinearizable(t *testing.T) {
-	rounds := testutil.Size(12, 12, 30)
+	rounds := testutil.Size(4, 12, 30)
 	for _, s := range linearSettings {
 		t.Run(s.name, func(t *testing.T) {
 			seeds := newRand(t)

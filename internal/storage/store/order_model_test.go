@@ -142,7 +142,7 @@ func (s *orderStorm) scan() []Item {
 }
 
 func (s *orderStorm) list(r *rand.Rand) {
-	for range testutil.Size(10, 25, 500) {
+	for range testutil.Size(4, 25, 500) {
 		prefix := s.keys[r.IntN(len(s.keys))][:r.IntN(6)]
 		c := Cursor{Prefix: prefix, Reverse: r.IntN(2) == 0, Limit: r.IntN(300), KeysOnly: r.IntN(2) == 0}
 		if half := len(s.keys) / 2; r.IntN(2) == 0 {

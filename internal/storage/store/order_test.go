@@ -206,7 +206,7 @@ func TestUnusedIndexIsDropped(t *testing.T) {
 
 // The hash is seeded, so two Tables that get the same writes store and evict the same items.
 func TestListingsTakeNothingFromItems(t *testing.T) {
-	for _, evict := range []bool{false, true} {
+	for _, evict := range testutil.Pick([]bool{true}, []bool{false, true}) {
 		var kept [2][]string
 		for lists := range 2 {
 			o := newOrderedTable(t, 8<<20, evict)

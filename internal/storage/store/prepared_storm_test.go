@@ -160,7 +160,7 @@ func (c *clearing) run(r *rand.Rand, clients, transfers int) (err error) {
 // TestPreparedStorm: transfers that cross each other neither stop for ever nor lose money, and nobody
 // ever sees half of one.
 func TestPreparedStorm(t *testing.T) {
-	defer time.AfterFunc(time.Minute, func() { panic("nothing moves: see the goroutines") }).Stop()
+	defer time.AfterFunc(testutil.Timeout, func() { panic("nothing moves: see the goroutines") }).Stop()
 	c := clearing{exec: (*Table).Execute}
 	if err := c.run(newRand(t), 6, testutil.Pick(100, 400)); err != nil {
 		t.Error(err)

@@ -14,7 +14,7 @@ const quotaExpiry = evictingNow + 100
 // refused one. Each chunk also has items of b:, which expire at the given time.
 func expiringTenant(t *testing.T, othersExpiry int64) *evictingTable {
 	e := &evictingTable{Table: newQuotaTable(t, 2*evictingMemory, new(Counter), sizes{"a:": 100_000}), t: t}
-	for i := range 50_000 {
+	for i := range testutil.Pick(10_000, 50_000) {
 		e.set(fmt.Sprint("b:", i), 1, othersExpiry)
 	}
 	e.set("a:live", 100, farExpiry)
@@ -79,7 +79,7 @@ func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
 
 // More items of another prefix have expired than a search may read.
 func TestQuotaFindsItsFewExpiredItems(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestExpiredItemsDoNotFillAQuota
 	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 10_000}), t: t}
 	for i := range 400_000 {
 		e.set(fmt.Sprint("b:", i), 1, quotaExpiry)

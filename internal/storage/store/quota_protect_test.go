@@ -86,7 +86,7 @@ func (s *sharedTable) wantAll(prefix string) {
 
 func TestQuotaProtectsFromAFlood(t *testing.T) {
 	testutil.Sequential(t)
-	for _, c := range []struct{ own, flood int }{{2000, 2000}, {200, 60_000}, {60_000, 1000}} {
+	for _, c := range []struct{ own, flood int }{{2000, 2000}, {200, 60_000}, {60_000, 1000}}[:testutil.Pick(1, 3)] {
 		for _, late := range []bool{false, true} {
 			eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
 				t.Logf("value sizes %+v; the quota follows the items: %v", c, late)
@@ -136,7 +136,7 @@ func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 	for _, c := range []struct {
 		stale, burst int
 		reads        bool
-	}{{keys, 1, true}, {3 * keys, 1, false}, {keys, keys, true}} {
+	}{{keys, 1, true}, {3 * keys, 1, false}, {keys, keys, true}}[:testutil.Pick(1, 3)] {
 		eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
 			sizes{"a:": keys * size * 11 / 10, "idle:": 1 << 19}.apply(s.Table)
 			s.add("idle:", 1<<19, size)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weensydb/internal/storage/lock"
+	"weensydb/internal/testutil"
 )
 
 // A jobClient works on the mailbox "jobs".
@@ -129,6 +130,7 @@ func TestProducersCannotStopWorkers(t *testing.T) {
 }
 
 func TestLostLeasesCannotStopWorkers(t *testing.T) {
+	testutil.SoakOnly(t) // see TestProducersCannotStopWorkers
 	stale := lock.Request{Op: lock.Ack, Names: jobBox, Number: 1, Token: 1}
 	for _, flood := range []func(*jobClient) Status{
 		func(c *jobClient) Status { return c.ask(stale) },

@@ -162,6 +162,9 @@ func TestTakenJobCanBeFinished(t *testing.T) {
 		"a result":      func(job int) []Request { return []Request{storing(fmt.Sprint("result", job), 50, Never)} },
 		"a dead letter": func(job int) []Request { return []Request{sending(fmt.Sprint("dead", job/999), 8, 0)} },
 	} {
+		if name != "a dead letter" && !testutil.Full() {
+			continue
+		}
 		e := newEvictingTable(t, EvictNone)
 		for box := range 30 {
 			e.commit(sending(fmt.Sprint("dead", box), 0, 0))

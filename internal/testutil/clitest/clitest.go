@@ -29,6 +29,7 @@ func Main(m *testing.M, main func(), run func(args []string, stdin io.Reader, st
 			os.Unsetenv(name)
 		}
 	}
+	os.Setenv("WEENSYDB_TIMEOUT", testutil.Timeout.String()) // a test that expects a timeout passes --timeout
 	// With the race detector a process sleeps for a second before it ends, unless it
 	// is told not to. These tests end many.
 	if os.Getenv("GORACE") == "" {

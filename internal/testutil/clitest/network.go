@@ -29,9 +29,6 @@ func Silent(t *testing.T) (addr string) {
 	return testutil.Listen(t).Addr().String() // the system accepts, nobody answers
 }
 
-// Patience is the timeout for operations that normally take milliseconds.
-const Patience = testutil.Timeout
-
 // Ask sends requests, each with a reply of one line, and returns the last reply.
 func Ask(t *testing.T, addr string, requests ...string) (reply string) {
 	t.Helper()

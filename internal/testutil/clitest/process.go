@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // NeedShell skips the test if there is no POSIX shell, and lets scripts run the program
@@ -88,7 +90,7 @@ func StartAs(t *testing.T, cmd *exec.Cmd) *Child {
 		c.Cmd.Process.Wait() // Windows cannot remove the files and the directory of a running process
 		stderr.Close()
 	})
-	if err := stderr.SetReadDeadline(time.Now().Add(Patience)); err != nil && runtime.GOOS != "windows" {
+	if err := stderr.SetReadDeadline(time.Now().Add(testutil.Timeout)); err != nil && runtime.GOOS != "windows" {
 		t.Fatal(err)
 	}
 	c.pipe, c.stderr = stderr, bufio.NewReader(stderr)
@@ -99,7 +101,7 @@ func StartAs(t *testing.T, cmd *exec.Cmd) *Child {
 func (c *Child) Expect(pattern string) string {
 	c.T.Helper()
 	re := regexp.MustCompile(pattern)
-	c.pipe.SetReadDeadline(time.Now().Add(Patience))
+	c.pipe.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	for {
 		line, err := c.stderr.ReadString('\n')
 		c.seen.WriteString(line)
@@ -115,7 +117,7 @@ func (c *Child) Expect(pattern string) string {
 // Exit waits for the process and returns its exit code and all of its standard error.
 func (c *Child) Exit() (int, string) {
 	c.T.Helper()
-	c.pipe.SetReadDeadline(time.Now().Add(Patience))
+	c.pipe.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	if _, err := io.Copy(&c.seen, c.stderr); err != nil {
 		c.T.Fatalf("it does not end: %v\n%s", err, c.seen.String())
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weensydb/internal/testutil"
 )
 
 // A Terminal is the user's side of a pseudo-terminal.
@@ -51,7 +53,7 @@ func Start(t *testing.T, cmd *exec.Cmd) *Terminal {
 func (term *Terminal) Expect(pattern string) string {
 	term.t.Helper()
 	re := regexp.MustCompile(pattern)
-	term.SetReadDeadline(time.Now().Add(30 * time.Second))
+	term.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	for buf := make([]byte, 4096); ; {
 		if at := re.FindSubmatchIndex(term.unread); at != nil {
 			group := string(term.unread[at[len(at)-2]:at[len(at)-1]])

@@ -25,7 +25,7 @@ const (
 	Calm  = 3 * time.Second        // for a test that an unplanned election would fail
 )
 
-// usualTimeout is Short, except with -short, which CI uses with the race detector. There a TLS handshake
+// usualTimeout is Short, except with -short, which the scripts use with the race detector. There a TLS handshake
 // is so slow that on a busy machine, reconnections within Short would take all the CPU time.
 func usualTimeout() time.Duration {
 	if testing.Short() {

@@ -73,8 +73,8 @@ type watchdog struct {
 // Limits of a watchdog. It looks seldom, because that changes the order of goroutines in a replay.
 const (
 	watchInterval  = 20 * time.Second
-	maxStandstill  = 6    // intervals in which no virtual second passes
-	maxVirtualTime = 1800 // seconds
+	maxStandstill  = int(testutil.Timeout / watchInterval) // intervals in which no virtual second passes
+	maxVirtualTime = 1800                                  // seconds
 )
 
 // startWatchdog must be called outside the bubble.

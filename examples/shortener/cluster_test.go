@@ -12,6 +12,7 @@ import (
 // TestCluster kills the leader of three simulated nodes while links are written, and again while they are listed.
 // It uses the project's internal packages, so leave this file out when you copy the example.
 func TestCluster(t *testing.T) {
+	testutil.SoakOnly(t) // see TestEmbedded
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(3)
 		db, err := client.Open(client.Config{Addr: c.MemcacheAddrs()})

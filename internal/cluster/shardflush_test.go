@@ -249,6 +249,7 @@ func keepOldCopy(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) (r
 }
 
 func TestRecoveredShardFollowsTheCatalogsFlush(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRecoveryOfShards
 	t.Parallel()
 	for _, test := range []struct {
 		name, known, missed string

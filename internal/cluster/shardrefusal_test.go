@@ -105,6 +105,7 @@ func startWithLearners(t *testing.T, c *clustertest.Cluster) []*clustertest.Memb
 }
 
 func TestSlowParticipantIsBusy(t *testing.T) {
+	testutil.SoakOnly(t) // see TestHeldSlotsAreBusy
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		members := startWithLearners(t, c)
 		keys, slow, learners := keyPerShard(c, "k"), members[1], members[2:]

@@ -15,9 +15,11 @@ const Timeout = 2 * time.Minute
 // condition that takes longer is a fault of the product.
 const virtualTimeout = 30 * time.Second
 
-// waitLimit returns virtualTimeout in a bubble, whose clock starts in the year 2000, and otherwise Timeout.
+// InVirtualTime reports whether the caller is in a testing/synctest bubble, whose clock starts in the year 2000.
+func InVirtualTime() bool { return time.Now().Year() < 2020 }
+
 func waitLimit() time.Duration {
-	if time.Now().Year() < 2020 {
+	if InVirtualTime() {
 		return virtualTimeout
 	}
 	return Timeout

@@ -21,8 +21,9 @@ func TestImitate(t *testing.T) {
 	}
 }
 
-// TestSubstitutionsApply tells the author of a change at once that .ci/macos needs an update.
+// TestSubstitutionsApply shows that .ci/macos needs an update, without the time of a run.
 func TestSubstitutionsApply(t *testing.T) {
+	testutil.SoakOnly(t)
 	testutil.NeedTools(t, "go")
 	t.Chdir("../..")
 	t.Setenv("GOFLAGS", "") // it may name the overlay

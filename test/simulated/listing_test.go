@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"weensydb/api"
+	"weensydb/internal/testutil"
 )
 
 // While a move waits for a long scan, short ones begin at different times. They must leave it a pause afterwards.
 func TestListingsAndMoves(t *testing.T) {
+	testutil.SoakOnly(t) // see TestOrderedListings
 	runScript(t, "short listings are staggered", func(s script) {
 		members := s.StartSharded(2, 3).Members
 		s.fill(members[0], "key", 100, 1)

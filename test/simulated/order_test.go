@@ -179,6 +179,7 @@ func runInCluster(t *testing.T, name string, steps func(s script, m, leader *clu
 }
 
 func TestOrderAtFullLog(t *testing.T) {
+	testutil.SoakOnly(t) // see TestWriteOrder
 	t.Parallel()
 	large := strings.Repeat("o", 700_000)
 	runInCluster(t, "a cancelled call", func(s script, m, leader *clustertest.Member) {

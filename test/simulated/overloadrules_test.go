@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/wire"
 )
@@ -209,6 +210,7 @@ func TestOverloadStarvesNobody(t *testing.T) {
 }
 
 func TestImportStarvesNobody(t *testing.T) {
+	testutil.SoakOnly(t) // see TestOverloadStarvesNobody
 	t.Parallel()
 	run := func(s script, importer, others *clustertest.Member, size int) {
 		for _, m := range s.Members {
@@ -240,6 +242,7 @@ func TestImportStarvesNobody(t *testing.T) {
 
 // Clients that wait for their replies get no error, and nearly all of the capacity.
 func TestPatientPipelinesKeepTheirThroughput(t *testing.T) {
+	testutil.SoakOnly(t) // see TestOverload
 	t.Parallel()
 	const rate, clients, count, size = 1 << 20, 4, 200, 10_000
 	run := func(s script, m *clustertest.Member, share float64) {

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -179,6 +180,7 @@ func TestStutteringFollowerIsNamed(t *testing.T) {
 }
 
 func TestSharedStutterKeepsLeader(t *testing.T) {
+	testutil.SoakOnly(t) // see TestBusyLeaderStays
 	for _, st := range stutters {
 		for name, shift := range map[string]time.Duration{"together": 0, "in turn": st.period / 3} {
 			sample := shift != 0 && st.is(processStutter)

@@ -22,7 +22,7 @@ func TestAskSnapshotSkipsProgress(t *testing.T) {
 		defer conn.Close()
 		for lines := bufio.NewScanner(conn); lines.Scan(); {
 			reply := "ERROR\r\n"
-			if lines.Text() == "snapshot progress 900000" {
+			if lines.Text() == "snapshot progress 60000" {
 				reply = "PROGRESS\r\nPROGRESS\r\nSNAPSHOT 7 100\r\n"
 			}
 			for _, b := range []byte(reply) {
@@ -30,7 +30,7 @@ func TestAskSnapshotSkipsProgress(t *testing.T) {
 			}
 		}
 	}()
-	c, err := (Security{}).Dial(l.Addr().String(), time.Hour) // progress is due after a quarter of it
+	c, err := (Security{}).Dial(l.Addr().String(), time.Hour)
 	testutil.Must(t, err)
 	defer c.Close()
 	if r, err := c.AskSnapshot("snapshot", wire.ReplySnapshot); err != nil || r.ID != 7 {

@@ -39,7 +39,7 @@ type search struct {
 func TestTwoClicks(t *testing.T) {
 	testutil.Sequential(t)
 	seed := testutil.Seed(t)
-	for _, l := range lessonsToVary(2) {
+	for _, l := range lessonsToVary() {
 		t.Run(l.ID, func(t *testing.T) {
 			t.Parallel()
 			s := search{newTrial(t, l.ID), rand.New(rand.NewPCG(seed, 0)), 2, map[string]bool{}, map[lab.Outcome]int{}}

@@ -30,10 +30,10 @@ func newTrial(t *testing.T, id string) trial {
 	return trial{t, l, p, strings.Fields(strings.Join(l.Picture.Layout, " "))}
 }
 
-// lessonsToVary returns the lessons that have variations. A plain run takes a quarter of them, which part selects.
-func lessonsToVary(part int) (lessons []*course.Lesson) {
+// lessonsToVary returns the lessons that have variations. A plain run takes a quarter of them.
+func lessonsToVary() (lessons []*course.Lesson) {
 	for i, l := range course.Lessons() {
-		if hasVariations(l) && (testutil.Full() || i%4 == part) {
+		if hasVariations(l) && (testutil.Full() || i%4 == 2) {
 			lessons = append(lessons, l)
 		}
 	}
@@ -128,7 +128,7 @@ func (t trial) checkNames(v *performance) {
 
 // TestVariations checks the verdicts of all lessons. With -v, it prints them for reading.
 func TestVariations(t *testing.T) {
-	for _, l := range lessonsToVary(0) {
+	for _, l := range lessonsToVary() {
 		t.Run(l.ID, func(test *testing.T) {
 			test.Parallel()
 			t := newTrial(test, l.ID)

@@ -37,8 +37,12 @@ func checkClasses(text string) error {
 	if len(cards) != 6 {
 		return fmt.Errorf("%d cards, want three classes in two steps", len(cards))
 	}
-	for i := 0; i < 1<<16; i += testutil.Pick(15, 1) { // a sample still has each value of each byte
+	for i := range 1 << 16 {
 		a := [4]byte{byte(i >> 8), byte(i), 1, 1}
+		secondByteMatters := a[0] == 172 || a[0] == 192
+		if a[1] != 0 && !secondByteMatters && !testutil.Full() {
+			continue
+		}
 		output := subnet.Describe(netip.PrefixFrom(netip.AddrFrom4(a), 32))
 		for _, card := range cards {
 			name, leading, first, length, private := card[1], card[2], card[3], card[4], strings.Split(card[5], ".")

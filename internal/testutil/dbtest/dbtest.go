@@ -24,7 +24,7 @@ func StartAtZero() { wal.StartPosition = func(time.Time) uint64 { return 0 } }
 // WithLongTimeouts replaces the default timeouts of a database, which a busy machine can exceed. Those that
 // close a connection outlast the test, so that they cannot end a wait for another cause.
 func WithLongTimeouts(c weensydb.Config) weensydb.Config {
-	if inVirtualTime() {
+	if testutil.InVirtualTime() {
 		return c
 	}
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, time.Hour)
@@ -32,9 +32,6 @@ func WithLongTimeouts(c weensydb.Config) weensydb.Config {
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, testutil.Timeout)
 	return c
 }
-
-// inVirtualTime reports whether the caller is in a testing/synctest bubble, whose clock starts in the year 2000.
-func inVirtualTime() bool { return time.Now().Year() < 2020 }
 
 // Open opens a database until the test ends. It applies WithLongTimeouts.
 func Open(t testing.TB, config weensydb.Config) *weensydb.DB {
@@ -64,7 +61,7 @@ func OpenUnsynced(t testing.TB, c weensydb.Config) *weensydb.DB {
 // Connect opens a client until the test ends. In real time, its default timeout is testutil.Timeout.
 func Connect(t testing.TB, config client.Config) *client.Client {
 	t.Helper()
-	if !inVirtualTime() {
+	if !testutil.InVirtualTime() {
 		config.Timeout = cmp.Or(config.Timeout, testutil.Timeout)
 	}
 	db, err := client.Open(config)

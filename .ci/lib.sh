@@ -100,7 +100,7 @@ in_modules() {
 
 # install_tools installs the programs and client libraries that the tests of .ci/run need.
 install_tools() {
-	require_programs git:git gcc:build-essential ps:procps curl:curl openssl:openssl perl:perl php:php-cli ruby:ruby \
+	require_programs git:git gcc:build-essential curl:curl openssl:openssl php:php-cli ruby:ruby \
 		memcached:memcached memccapable:libmemcached-tools chromium-headless-shell:chromium-headless-shell \
 		systemd-analyze:systemd tshark:tshark
 	require_packages php-memcached ruby-dalli python3-pylibmc python3-pymemcache libsasl2-modules

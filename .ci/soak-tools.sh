@@ -12,7 +12,7 @@ PATH=$kubernetes/bin:$seaweedfs/bin:$PATH:$go_programs
 install_soak_tools() {
 	install_tools
 	require_programs strace:strace mkfs.btrfs:btrfs-progs mkfs.ext4:e2fsprogs fusermount3:fuse3 ip:iproute2 jq:jq \
-		redis-server:redis-server haproxy:haproxy deb-systemd-helper:init-system-helpers
+		redis-server:redis-server haproxy:haproxy perl:perl ps:procps deb-systemd-helper:init-system-helpers
 	require_packages python3-django gunicorn puma ruby-railties ruby-actionpack php-intl php-mbstring php-sqlite3 php-xml
 	command -v prometheus >/dev/null || extract_tool prometheus prometheus
 	command -v etcd >/dev/null || extract_tool etcd etcd-server

@@ -116,8 +116,8 @@ func counting(t *testing.T, cl *client.Client, prefix string, pause time.Duratio
 	})
 }
 
-// busyPause is the pause of counting that keeps calls in flight. With -short, which CI uses under the
-// race detector, it is longer.
+// busyPause is the pause of counting that keeps calls in flight. With -short, which the scripts use under
+// the race detector, it is longer.
 func busyPause() time.Duration {
 	return time.Duration(testutil.Size(50, 10, 10)) * time.Millisecond
 }

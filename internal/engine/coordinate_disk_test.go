@@ -37,7 +37,7 @@ func TestCrashLosesUnsyncedWrites(t *testing.T) {
 	for range 20 {
 		disk := sim.NewDisk(1)
 		db := openNode(t, wire.Weensy, wal.Options{Mode: wal.None, FS: disk})
-		tellnet(t, db, "lock a 60000\r\n", 1)
+		tellnet(t, db, "lock a 3600000\r\n", 1)
 		tellnet(t, db, "set item 1\r\nx", 1)
 		db = openNode(t, wire.Weensy, wal.Options{Mode: wal.None, FS: disk.Crash()})
 		if tellnet(t, db, "get item\r\n", 1) == "END" {
@@ -55,12 +55,12 @@ func TestCoordinationIsSynced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := sim.NewDisk(1)
 			db := openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk})
-			tellnet(t, db, "lock a 60000\r\n", 1)
-			held := tellnet(t, db, "lock b 60000\r\n", 1)
+			tellnet(t, db, "lock a 3600000\r\n", 1)
+			held := tellnet(t, db, "lock b 3600000\r\n", 1)
 			tellnet(t, db, "unlock a 1\r\n", 1)
 			sent := tellnet(t, db, "send box 2\r\nHi", 1)
 			db = openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk.Crash()})
-			if got := tellnet(t, db, "locks\r\n", 2); held != "LOCKED 2 60000 0" || !strings.HasPrefix(got, "LOCK b 2 ") {
+			if got := tellnet(t, db, "locks\r\n", 2); held != "LOCKED 2 3600000 0" || !strings.HasPrefix(got, "LOCK b 2 ") {
 				t.Errorf("%s, but after the crash: %s", held, got)
 			}
 			if got := tellnet(t, db, "recv box\r\n", 2); sent != "SENT #4" || got != "MESSAGE box 2 #4; Hi" {
@@ -98,7 +98,7 @@ func TestPreparedIsSynced(t *testing.T) {
 // than any that the old server gave, also after the backup.
 func TestFenceAfterRestore(t *testing.T) {
 	fence := func(db node, name string) (n uint64) {
-		fmt.Sscanf(tellnet(t, db, "lock "+name+" 60000\r\n", 1), "LOCKED %d", &n)
+		fmt.Sscanf(tellnet(t, db, "lock "+name+" 3600000\r\n", 1), "LOCKED %d", &n)
 		return n
 	}
 	db := openNode(t, wire.Weensy, wal.Options{Dir: t.TempDir()})

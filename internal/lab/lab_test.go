@@ -12,7 +12,7 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", testutil.DefaultSeed(), "the first seed of each scenario")
-	seeds = flag.Int("seeds", 500, "how many runs of each scenario there are; a fifth of the green ones outside CI")
+	seeds = flag.Int("seeds", 500, "how many runs of each scenario there are; a fifth of the green ones in a plain run")
 )
 
 // each calls f for every scenario.

@@ -103,7 +103,6 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
 	testutil.SoakOnly(t)
 	t.Parallel()
-	testutil.SoakOnly(t)
 	s := scenarioNamed(t, "network/set-and-get").World
 	w := sim.NewWorld(s)
 	for i := range uint64(testutil.Size(1, 6, 100)) {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -112,10 +113,12 @@ func TestStalledClientUndoesNoDelete(t *testing.T) {
 		r := startWith(t, Config{Memory: memory, MaxConns: 10}, Target{Servers: db.MemcacheAddr()})
 		other := r.dial()
 		testutil.Talk(t, other, set("large", value, ""), "STORED\r\n")
+		sent := time.Now()
 		page := r.send(strings.Repeat("get large\r\n", gets) + set("session", "old", " noreply") + "quit\r\n")
 		testutil.Eventually(t, "the quiet write", func() bool {
-			_, err := db.Get(t.Context(), "session") // after maxDelay, the write may be done
-			return r.order.linked.Load() == 1 || err == nil
+			_, err := db.Get(t.Context(), "session")
+			doneAfterDelay := err == nil && time.Since(sent) > maxDelay
+			return r.order.linked.Load() == 1 || doneAfterDelay
 		})
 		testutil.Talk(t, other, "delete session\r\n", "DELETED\r\n")
 		r.checkMemory()

@@ -141,10 +141,10 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
-// watchdog panics with the stacks of all goroutines if stop is not called in
-// time. A deadlock shows there.
-func watchdog(limit time.Duration) (stop func() bool) {
-	return time.AfterFunc(limit, func() {
+// watchdog panics with the stacks of all goroutines, which show a deadlock, if stop is not called in time. Beyond the
+// planned duration of a test, it allows for several waits of longWait, whose own failures say more.
+func watchdog(planned time.Duration) (stop func() bool) {
+	return time.AfterFunc(planned+4*longWait, func() {
 		debug.SetTraceback("all")
 		panic("nothing moves: see the goroutines")
 	}).Stop

@@ -233,7 +233,7 @@ type ordeal struct {
 // lets the healthy one go on for a while. Then all leave.
 func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 	t.Helper()
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	c := dial(t, db.MemcacheAddr())
 	for _, key := range bigKeys() {
 		c.ask(t, fmt.Sprintf("set %s 0 0 %d\r\n%s\r\n", key, bigSize, strings.Repeat("b", bigSize)), "STORED\r\n")
@@ -289,14 +289,14 @@ func TestNobodyBlocksAnybody(t *testing.T) {
 }
 
 // TestPipelinesYield: nothing slows down clients who send what has no reply;
-// others have their turn all the same. They are few, since all that the system
+// others must not starve. They are few, since all that the system
 // has buffered of theirs will be executed.
 func TestPipelinesYield(t *testing.T) {
 	kinds := []hostility{{"sends what has no reply", false, forEver(
 		strings.Repeat(strings.Repeat(" ", 250)+"\r\n", 100),
 		strings.Repeat("delete "+strings.Repeat("k", 250)+" noreply\r\n", 100))}}
 	db := openAtRest(t, func(*weensydb.Config) {})
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	before := holds()
 	crowd := gather(t, testutil.Pick(4, 8), kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
 	crowd.begun.Wait()

@@ -244,7 +244,7 @@ func TestLockWaitAtStop(t *testing.T) {
 func TestLockRush(t *testing.T) {
 	const clients = 8
 	rounds := testutil.Size(10, 30, 30)
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	for _, mode := range []weensydb.Durability{weensydb.DurabilityAlways, weensydb.DurabilityNone} {
 		t.Run(string(mode), func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) { c.Durability = mode })

@@ -124,7 +124,7 @@ func (c *conn) message() (body string, err error) {
 // once, and those of a sender come to it in order.
 func TestMailboxes(t *testing.T) {
 	p := post{senders: 100, each: testutil.Size(50, 1000, 1000), got: make([][]letter, 100), all: make(chan struct{})}
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	db := openWith(t, nil)
 	received := make(chan error, len(p.got))
 	receivers := make([]*conn, len(p.got))

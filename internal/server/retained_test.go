@@ -29,9 +29,6 @@ func TestIdleKeepsNothing(t *testing.T) {
 		{"awaited message", "recv a 100000\r\n", send, "x"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if test.name != "transaction" && test.name != "message" {
-				testutil.SoakOnly(t)
-			}
 			db := openWith(t, func(c *weensydb.Config) {
 				c.Memory = 256 << 20
 				c.RequestTimeout = time.Hour // closing the connections would free the memory too

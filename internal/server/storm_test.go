@@ -169,7 +169,7 @@ func TestExchStorm(t *testing.T) {
 	batches := testutil.Size(50, 200, 200)
 	db := openWith(t, nil)
 	at := addresses{db.WeensyAddr(), db.MemcacheAddr()}
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	t.Run("exch alone", func(t *testing.T) {
 		if err := exchStorm(at, newSeed(t), batches); err != nil {
 			t.Error(err)
@@ -188,7 +188,7 @@ func TestExchStorm(t *testing.T) {
 func TestExchWithinAStripe(t *testing.T) {
 	const keys = 8192
 	db := openWith(t, nil)
-	defer watchdog(longWait)()
+	defer watchdog(0)()
 	c := dial(t, db.WeensyAddr())
 	var sets strings.Builder
 	for i := range keys {

@@ -101,7 +101,7 @@ func TestTransactionStorm(t *testing.T) {
 	for _, durability := range []weensydb.Durability{weensydb.DurabilityAlways, weensydb.DurabilityNone} {
 		t.Run(string(durability), func(t *testing.T) {
 			db := openWith(t, func(c *weensydb.Config) { c.Durability = durability })
-			defer watchdog(longWait + *stormTime)()
+			defer watchdog(*stormTime)()
 			c := dial(t, db.MemcacheAddr())
 			before, err := fill(c, crossingKeys)
 			if err != nil {

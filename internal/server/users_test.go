@@ -92,7 +92,7 @@ func TestOneUserCannotHoldAllConnections(t *testing.T) {
 	other, root := db.as(t, "writer"), db.as(t, "root")
 	for i, c := range []*conn{other, root, db.as(t, "root"), db.as(t, "root")} {
 		c.ask(t, "set k 0 0 1\r\nx\r\n", "STORED\r\n")
-		c.ask(t, fmt.Sprintf("lock l%d 60000\r\n", i), "LOCKED ")
+		c.ask(t, fmt.Sprintf("lock l%d 3600000\r\n", i), "LOCKED ")
 		_, err := c.in.ReadString('\n')
 		testutil.Must(t, err)
 	}

@@ -147,7 +147,7 @@ func TestWatchEndsWithTheServer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			defer watchdog(longWait)()
+			defer watchdog(0)()
 			testutil.Retry(t, func() error { // a pause of the process can use up the grace period
 				m := newTerm(t)
 				reading, stalled, writer := m.open(t), m.open(t), m.open(t)

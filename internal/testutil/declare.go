@@ -15,7 +15,7 @@ func Sequential(t testing.TB) {
 	}
 }
 
-// Heavy declares that a test has too much volume for the step race of .ci/run. Under the race detector
+// Heavy declares that a test has too much volume for an instrumented build in a plain run. Under the race detector
 // or the lock order checks, it runs only if Full.
 func Heavy(t testing.TB) {
 	t.Helper()

@@ -122,7 +122,7 @@ func CatchMutants(t *testing.T, dir string, mutants []Mutant) {
 		if m.Test == "" { // a further change of the previous mutant
 			continue
 		}
-		cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.failfast")
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.failfast", "-test.timeout=10m")
 		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
 		output, _ := cmd.CombinedOutput()
 		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {

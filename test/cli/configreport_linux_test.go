@@ -105,7 +105,7 @@ func (s *site) newCluster(size int) (nodes []*siteNode, flags string) {
 	for _, n := range nodes {
 		n.flags += " --cluster " + n.peer + " --cluster-key " + key + " --join " + founders
 	}
-	return nodes, " --cluster " + founders + " --cluster-key " + key + " --timeout 1m"
+	return nodes, " --cluster " + founders + " --cluster-key " + key
 }
 
 // start returns when the HTTP listener answers.

@@ -43,7 +43,7 @@ func TestDemo(t *testing.T) {
 	tmp := t.TempDir()
 	demo, pids := startDemo(t, tmp)
 	suggested := func(command string) string {
-		return command + " --timeout 1m" + demo.Expect(`^  `+regexp.QuoteMeta(os.Args[0])+` `+command+`( .*)`)
+		return command + demo.Expect(`^  `+regexp.QuoteMeta(os.Args[0])+` `+command+`( .*)`)
 	}
 	console, err := http.Get(demo.Expect(`^  (http://127\.0\.0\.1:\d+/)$`))
 	check(t, err)
@@ -96,8 +96,8 @@ func TestShardedDemo(t *testing.T) {
 	t.Parallel()
 	demo := clitest.StartAs(t, exec.Command("sh", "-c", `TMPDIR=$1 exec "$0" cluster demo --shards 2 >&2`, os.Args[0], t.TempDir()))
 	node := strings.Fields(demo.Expect(`^  1 +2 +\d+ +(?:leader|follower) +(.*)`))
-	server := " --timeout 1m --server " + demo.Expect(` get greeting --server (.*)`)
-	flags := " --timeout 1m --cluster " + node[3] + demo.Expect(`( --cluster-key .*)`)
+	server := " --server " + demo.Expect(` get greeting --server (.*)`)
+	flags := " --cluster " + node[3] + demo.Expect(`( --cluster-key .*)`)
 	expect(t, "set k v"+server, exit.CodeOK, `STORED`)
 	expect(t, "cluster status --wait 3"+flags, exit.CodeOK, `(?s)2 shards, .*\n1 +active +8\d\d\d .*\n1 +2 +`+node[3])
 	expect(t, "cluster status --json"+flags, exit.CodeOK, `"shard":0.*"shard":1.*"shards":\[\{"id":0,"slots":8\d+,"items":\d,"bytes":.*"moving":`)

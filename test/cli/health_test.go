@@ -22,7 +22,7 @@ import (
 
 func wantHealth(t *testing.T, code int, text string, flags ...string) {
 	t.Helper()
-	says(t, code, text, slices.Concat([]string{"health", "--timeout=30s"}, flags)...)
+	says(t, code, text, slices.Concat([]string{"health"}, flags)...)
 }
 
 func TestHealthOfAFullServer(t *testing.T) {

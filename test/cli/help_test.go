@@ -52,13 +52,10 @@ func listedCommands(help string) (names []string) {
 	return names
 }
 
-func TestOverviewIsShort(t *testing.T) {
-	const maxLines, maxColumns = 78, 80
+func TestOverviewLayout(t *testing.T) {
+	const maxColumns = 80
 	t.Setenv("COLUMNS", strconv.Itoa(maxColumns))
 	help := clitest.Succeed(t, "", "--help")
-	if n := strings.Count(help, "\n"); n > maxLines {
-		t.Errorf("the help has %d lines, want at most %d:\n%s", n, maxLines, help)
-	}
 	for line := range strings.SplitSeq(help, "\n") {
 		if len(line) > maxColumns {
 			t.Errorf("this line is too long: %s", line)

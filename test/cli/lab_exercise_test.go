@@ -29,7 +29,7 @@ func TestLabExercise(t *testing.T) {
 	testutil.NeedTools(t, "go")
 	dir := filepath.Join(t.TempDir(), "my clock")
 	page := filepath.Join(dir, "failure.html")
-	grade := []string{"grade", "lamport", dir, "--runs", "20", "--reply-timeout", "1m"}
+	grade := []string{"grade", "lamport", dir, "--runs", "20", "--reply-timeout", testutil.Timeout.String()}
 	solve := func(source []byte, err error) {
 		if err != nil || os.WriteFile(filepath.Join(dir, "solution.go"), source, 0o666) != nil {
 			t.Fatal("cannot write the solution:", err)

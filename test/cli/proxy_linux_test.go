@@ -51,7 +51,7 @@ func TestProxyFollowsItsCertificate(t *testing.T) {
 	socket, login := filepath.Join(dir, "socket"), filepath.Join(dir, "login.pem")
 	s.writeLogin(login, "stranger")
 	proxy := clitest.Start(t, "proxy", "--listen", "unix:"+socket, "--socket-mode", "0600", "--server", s.server,
-		"--tls-ca", s.ca.CertFile, "--tls-cert", login, "--http", "127.0.0.1:0", "--timeout", "1m")
+		"--tls-ca", s.ca.CertFile, "--tls-cert", login, "--http", "127.0.0.1:0", "--timeout", testutil.Timeout.String())
 	url := proxy.Expect(`url=(http://\S+)/metrics`)
 	if info, err := os.Stat(socket); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the socket is %v, %v", info, err)

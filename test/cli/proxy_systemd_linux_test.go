@@ -31,7 +31,7 @@ func newProxyService(t *testing.T, capacity int) *proxyService {
 
 // configure writes settings for all listeners, and their addresses.
 func (s *proxyService) configure(settings string, addrs ...string) {
-	text := fmt.Sprintf("server = %q\ntimeout = '1m'\n%s\n", s.server, settings)
+	text := fmt.Sprintf("server = %q\ntimeout = '%v'\n%s\n", s.server, testutil.Timeout, settings)
 	for _, addr := range addrs {
 		text += fmt.Sprintf("[[listener]]\nlisten = %q\n", addr)
 	}

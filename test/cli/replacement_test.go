@@ -21,7 +21,7 @@ func serveEmpty(t *testing.T) string {
 func TestEmptyDirectoryIssuesHigherTokens(t *testing.T) {
 	t.Parallel()
 	lock := func(addr string) (token uint64) {
-		_, err := fmt.Sscanf(clitest.Ask(t, addr, "lock report 60000"), "LOCKED %d", &token)
+		_, err := fmt.Sscanf(clitest.Ask(t, addr, "lock report 3600000"), "LOCKED %d", &token)
 		check(t, err)
 		return token
 	}

@@ -38,7 +38,7 @@ func serve(t *testing.T, flags ...string) (host, port string) {
 // proxy starts 'weensydb proxy' in front of a server, and returns its address.
 func proxy(t *testing.T, host, port string, flags ...string) (proxyHost, proxyPort string) {
 	t.Helper()
-	args := []string{"proxy", "--listen", "127.0.0.1:0", "--server", net.JoinHostPort(host, port), "--timeout", "1m"}
+	args := []string{"proxy", "--listen", "127.0.0.1:0", "--server", net.JoinHostPort(host, port), "--timeout", testutil.Timeout.String()}
 	c := clitest.Start(t, append(args, flags...)...)
 	return "127.0.0.1", c.Expect(`msg=listening address=127\.0\.0\.1:(\d+)`)
 }

@@ -58,7 +58,7 @@ func TestCreateAndLoseDisks(t *testing.T) {
 		servers = append(servers, n.memcache)
 	}
 	admin := func(words ...string) []string {
-		return append(append([]string{"cluster"}, words...), "--cluster", all, "--cluster-key", key, "--timeout", "1m")
+		return append(append([]string{"cluster"}, words...), "--cluster", all, "--cluster-key", key)
 	}
 	first.expect(exit.CodeOK, `(?m)^created cluster [0-9a-f]{16}: 2 shards, 6 nodes\n\z`, admin("create")...)
 	first.expect(exit.CodeRefused, `is a member of cluster`, admin("create")...)

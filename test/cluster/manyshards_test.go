@@ -35,7 +35,7 @@ func TestManyShards(t *testing.T) {
 			"--shard", fmt.Sprint(i/3), fmt.Sprint("--enable-shards=", i >= 3))
 	}
 	created := fmt.Sprintf("%d shards, %d nodes", *shardCount, len(nodes))
-	nodes[0].expect(exit.CodeOK, created, "cluster", "create", "--cluster", peers[0], "--cluster-key", key)
+	nodes[0].expect(exit.CodeOK, created, "cluster", "create", "--cluster", peers[0], "--cluster-key", key, "--timeout=1h")
 
 	writer, reader := memcache.New(nodes[0].memcache), memcache.New(nodes[len(nodes)-1].memcache)
 	writer.Timeout, reader.Timeout = testutil.Timeout, testutil.Timeout

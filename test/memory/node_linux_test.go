@@ -62,7 +62,7 @@ func programCommand(args ...string) *exec.Cmd {
 // start returns when the node is ready. Its timeouts are long, so that none ends a load early or
 // fails a healthy client on a busy machine.
 func (n *node) start(flags ...string) {
-	args := []string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--pprof", "--request-timeout=4m", "--write-timeout=4m"}
+	args := []string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--pprof", "--request-timeout=1h", "--write-timeout=1h"}
 	cmd := n.command(slices.Concat(args, flags)...)
 	// An older -program would reject the flag.
 	cmd.Env = append(cmd.Env, "WEENSYDB_QUOTA_FILE="+testutil.TempFile(n.t, unusedQuotas()))

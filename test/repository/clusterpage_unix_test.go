@@ -39,7 +39,7 @@ func playRunbook(t *testing.T, page string) {
 	for i, port := range documented {
 		p.ports[port] = reserved[i]
 	}
-	sh := startShell(t, []string{"sh"}, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB", "WEENSYDB_TIMEOUT=30s")
+	sh := startShell(t, []string{"sh"}, dir, installed(t), "WEENSYDB_ELECTION_TIMEOUT=500ms", "WEENSYDB_MEMORY=64MiB")
 	commands := 0
 	for _, b := range blocksOf(string(mustRead(repository, page))) {
 		if b.lang != "console" {
@@ -112,7 +112,7 @@ func startShell(t *testing.T, args []string, dir string, env ...string) *shell {
 func (s *shell) run(command string) (string, error) {
 	const end = "end of command\n"
 	fmt.Fprintf(s.in, "{ %s\n} </dev/null; printf '%s'\n", command, end)
-	s.pipe.SetReadDeadline(time.Now().Add(time.Minute))
+	s.pipe.SetReadDeadline(time.Now().Add(2 * testutil.Timeout)) // the command itself may wait for Timeout
 	var output string
 	for !strings.HasSuffix(output, end) {
 		line, err := s.output.ReadString('\n')

@@ -90,7 +90,6 @@ func TestArchiveOfFullCluster(t *testing.T) {
 
 // TestArchiveScripts has cases that the search reaches too seldom. Each shard is one node.
 func TestArchiveScripts(t *testing.T) {
-	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, steps := range map[string]func(*archiving){
 		"late decisions": func(a *archiving) { a.useTransactions(0) },
@@ -105,9 +104,12 @@ func TestArchiveScripts(t *testing.T) {
 		"shard down":     (*archiving).useShardThatIsDown,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "late decisions" {
+				testutil.SoakOnly(t)
+			}
 			searchArchive(t, 1, func(a *archiving) {
 				a.voters = 1
-				a.restores = 100
+				a.restores = testutil.Pick(10, 100)
 				a.baseEvery = time.Hour
 				a.journal.paused.Store(true)
 				a.maxSkew = time.Millisecond

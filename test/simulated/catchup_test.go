@@ -10,7 +10,7 @@ import (
 )
 
 // The leader takes further snapshots while it sends one. The writes use a third of the follower's link.
-func TestLargeFollowerCatchesUpUnderWrites(t *testing.T) {
+func TestLargeFollowerRecoversUnderWrites(t *testing.T) {
 	t.Parallel()
 	catchUp := func(s script, everyStep func()) {
 		s.LogLimit = 64 << 10
@@ -45,6 +45,6 @@ func TestLargeFollowerCatchesUpUnderWrites(t *testing.T) {
 }
 
 var catchUpMutants = []testutil.Mutant{{
-	Name: "catch-up: a snapshot drops the log that a follower needs", Test: "TestLargeFollowerCatchesUpUnderWrites/backups",
+	Name: "catch-up: a snapshot drops the log that a follower needs", Test: "TestLargeFollowerRecoversUnderWrites/backups",
 	File: "storage/compaction.go", Old: "range followers {", New: "range followers { if active { break }",
 }}

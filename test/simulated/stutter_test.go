@@ -52,7 +52,7 @@ type stutter struct {
 	length, period time.Duration
 }
 
-// The stutters that CI runs have names.
+// The stutters of a plain run have names.
 var (
 	diskStutter    = stutter{diskStall, 1500 * time.Millisecond, 5 * time.Second}
 	processStutter = stutter{processStall, 800 * time.Millisecond, 2600 * time.Millisecond}
@@ -183,8 +183,7 @@ func TestSharedStutterKeepsLeader(t *testing.T) {
 	testutil.SoakOnly(t) // see TestBusyLeaderStays
 	for _, st := range stutters {
 		for name, shift := range map[string]time.Duration{"together": 0, "in turn": st.period / 3} {
-			sample := shift != 0 && st.is(processStutter)
-			runSlowScript(t, fmt.Sprint(name, ", ", st), sample, func(s script) {
+			runScript(t, fmt.Sprint(name, ", ", st), func(s script) {
 				leader := s.Start(3).Leader()
 				s.stutter(leader, st, 0)
 				for i, m := range s.without(leader) {

@@ -95,9 +95,8 @@ func TestCursorCopies(t *testing.T) {
 // TestCursorOrder: the order is that of the keys' hashes, while the Table grows
 // and shrinks under the Cursor, and each item that stays is seen once.
 func TestCursorOrder(t *testing.T) {
-	testutil.Sequential(t)
-	t.Parallel()
 	testutil.SoakOnly(t)
+	t.Parallel()
 	table, do := copyTable(t)
 	for i := range 20_000 {
 		do(Request{Op: Set, Key: fmt.Appendf(nil, "stays:%d", i), Value: make([]byte, i%500)})

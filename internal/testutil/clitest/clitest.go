@@ -29,7 +29,8 @@ func Main(m *testing.M, main func(), run func(args []string, stdin io.Reader, st
 			os.Unsetenv(name)
 		}
 	}
-	os.Setenv("WEENSYDB_TIMEOUT", testutil.Timeout.String()) // a test that expects a timeout passes --timeout
+	// This replaces the default of every command. A test that expects a timeout, or needs more, passes --timeout.
+	os.Setenv("WEENSYDB_TIMEOUT", testutil.Timeout.String())
 	// With the race detector a process sleeps for a second before it ends, unless it
 	// is told not to. These tests end many.
 	if os.Getenv("GORACE") == "" {

@@ -382,7 +382,7 @@ func TestPositionsThatAreNotInTheLog(t *testing.T) {
 	})
 }
 
-func TestCompactionDuringCatchUp(t *testing.T) {
+func TestCompactionWhileAWatcherReadsTheLog(t *testing.T) {
 	withHub(t, 1<<20, func(f *fixture) {
 		for range 3 {
 			f.set("a", pageSize)

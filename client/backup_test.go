@@ -50,6 +50,7 @@ func TestBackup(t *testing.T) {
 }
 
 func TestBackupOfShardsThroughFollower(t *testing.T) {
+	testutil.Heavy(t)
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 3)
 		checkBackup(t, openClient(t, c.FollowerOf(1).Config.Memcache[0]))

@@ -12,6 +12,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/clients/lowlevel"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -80,6 +81,7 @@ var behaviours = []struct {
 // TestConformance: a program moves from an embedded database to one on the network
 // by changing the line that opens it.
 func TestConformance(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	for _, b := range behaviours {
 		t.Run("embedded/"+b.name, func(t *testing.T) { b.check(t, openServer(t)) })

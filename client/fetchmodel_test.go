@@ -338,6 +338,7 @@ func (r modelRun) check(t *testing.T) {
 // TestFetchModel injects each event at each step, also with a failure of the next step, and then
 // random combinations with several callers.
 func TestFetchModel(t *testing.T) {
+	testutil.Heavy(t)
 	const steps, seed = 7, 54
 	randomRuns := testutil.Pick(200, 1000)
 	var bases, runs []modelRun

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/testutil"
 )
 
 // roundLog is a Log that behaves like a replicated one. Results wait for the round that
@@ -195,6 +196,7 @@ func TestEveryResultAwaitsItsRoundCatches(t *testing.T) {
 
 // TestHeldAwaitsItsRound covers the refusals that the Engine makes without the Table.
 func TestHeldAwaitsItsRound(t *testing.T) {
+	testutil.Heavy(t)
 	withLeader(t, newRoundLog(), func(l leader) {
 		ctx := l.t.Context()
 		l.awaitsRound(func() { do(ctx, l.calls, prepare("first")) })

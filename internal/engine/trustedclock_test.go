@@ -59,6 +59,7 @@ func TestBriefClockStepExpiresNothing(t *testing.T) {
 }
 
 func TestLastingClockStepIsConfirmed(t *testing.T) {
+	testutil.Heavy(t)
 	withTrustedClock(t, func(s *simDB) {
 		s.set("brief", time.Minute)
 		s.set("before", time.Hour)
@@ -75,6 +76,7 @@ func TestLastingClockStepIsConfirmed(t *testing.T) {
 
 // TestDelayDuringClockStep checks that a delay has its length, whichever of the two times turns out to be right.
 func TestDelayDuringClockStep(t *testing.T) {
+	testutil.Heavy(t)
 	for name, back := range map[string]time.Duration{"the step lasts": 0, "the step is undone": day} {
 		t.Run(name, func(t *testing.T) {
 			if back == 0 {

@@ -106,6 +106,7 @@ func TestBacklogKeepsItsOrderAcrossProtocols(t *testing.T) {
 }
 
 func TestStalledClientUndoesNoDelete(t *testing.T) {
+	testutil.Heavy(t)
 	const gets = 30
 	value := strings.Repeat("v", 1000<<10)
 	for memory, wantAll := range map[int64]bool{128 << 20: true, 8 << 20: false} {

@@ -72,6 +72,7 @@ func TestStalledSendersHarmNobody(t *testing.T) {
 }
 
 func TestStalledReadersHarmNobody(t *testing.T) {
+	testutil.Heavy(t)
 	r := startWith(t, Config{Memory: 8 << 20, MaxConns: 100}, Target{Servers: openServer(t, weensydb.Config{}).MemcacheAddr()})
 	value := strings.Repeat("v", 100<<10)
 	client := r.dial()

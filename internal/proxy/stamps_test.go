@@ -135,6 +135,7 @@ func fillNoteBudget(t *testing.T, addr string) {
 }
 
 func TestLimitsOfNotesFailNoWrite(t *testing.T) {
+	testutil.Heavy(t)
 	const writes = 3 * maxStamps
 	addr := openServer(t, weensydb.Config{Memory: 16 << 20}).MemcacheAddr()
 	r := startProxy(t, addr)

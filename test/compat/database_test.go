@@ -82,7 +82,10 @@ ACKED
 > unlock held 1
 UNLOCKED`
 
-func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+func TestMain(m *testing.M) {
+	testutil.ParallelInPlainRun(6)
+	clitest.Main(m, cli.Main, cli.Run)
+}
 
 // current is the program of this version: the test binary, when it has clitest.AsProgram set.
 var current = os.Args[0]

@@ -433,6 +433,7 @@ func TestSuspendedDebtCausesNoMassEviction(t *testing.T) {
 
 // A new leader would otherwise evict its oldest items to form a young chain, or have only young ones.
 func TestFollowerKeepsAYoungChain(t *testing.T) {
+	testutil.Heavy(t)
 	e := newEvictingTable(t, EvictAny)
 	e.write("scan", evictingMemory, Never)
 	e.checkFollower()

@@ -206,6 +206,7 @@ func (o *onceTable) flood(user string, sessions, perConnection int) (accepted in
 }
 
 func TestInventedSessionsHarmNobody(t *testing.T) {
+	testutil.Heavy(t)
 	const budget, sessions = 4 << 20, 1_000_000
 	for user, perConnection := range map[string]int{"": sessions, "flooder": 100} {
 		o := newOnceTable(t)

@@ -206,6 +206,7 @@ func TestUnusedIndexIsDropped(t *testing.T) {
 
 // The hash is seeded, so two Tables that get the same writes store and evict the same items.
 func TestListingsTakeNothingFromItems(t *testing.T) {
+	testutil.Heavy(t)
 	for _, evict := range testutil.Pick([]bool{true}, []bool{false, true}) {
 		var kept [2][]string
 		for lists := range 2 {
@@ -233,6 +234,7 @@ func TestListingsTakeNothingFromItems(t *testing.T) {
 }
 
 func TestIndexOfAFullTable(t *testing.T) {
+	testutil.Heavy(t)
 	o := newOrderedTable(t, 8<<20, false)
 	items := o.addSessions(1 << 20)
 	o.list("session:0")
@@ -265,6 +267,7 @@ func TestIndexOfAFullTable(t *testing.T) {
 }
 
 func TestListingsOfAFullTableKeepTheirWindows(t *testing.T) {
+	testutil.Heavy(t)
 	o := newOrderedTable(t, 8<<20, false)
 	items := o.addSessions(1 << 20)
 	alone := o.scans(func() { o.list("") })

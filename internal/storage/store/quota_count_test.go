@@ -196,6 +196,7 @@ func newQuotaTable(t *testing.T, memory int64, log Log, s sizes) *Table {
 }
 
 func TestQuotasMatchARecount(t *testing.T) {
+	testutil.Heavy(t)
 	t.Run("cache", func(t *testing.T) {
 		mixTenants(t, checkedTable(t, evictingMemory, 64<<10, true), func(*tenantMix) {})
 	})

@@ -110,6 +110,7 @@ func (c *jobClient) finishInEveryWay(meanwhile func()) {
 }
 
 func TestProducersCannotStopWorkers(t *testing.T) {
+	testutil.Heavy(t)
 	const memory = 40 << 20
 	c := newJobClient(t, memory, 30_000, 1)
 	for c.once(c.next(), getting("small")) == OK {
@@ -148,6 +149,7 @@ func TestLostLeasesCannotStopWorkers(t *testing.T) {
 }
 
 func TestWorkersAreRefusedBeforeTheirWork(t *testing.T) {
+	testutil.Heavy(t)
 	const memory = 40 << 20
 	c := newJobClient(t, memory, 30_000, 1)
 	late := []string{"late"}
@@ -175,6 +177,7 @@ func TestWorkersAreRefusedBeforeTheirWork(t *testing.T) {
 }
 
 func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
+	testutil.Heavy(t)
 	const memory = 16 << 20
 	for _, limit := range []int64{memory, memory / 4} {
 		c := newJobClient(t, memory, 20_000, 1)

@@ -128,6 +128,7 @@ func (e *evictingTable) fillWithMessages(size int) {
 
 // The results go to empty stripes, whose first pages are far more than the acknowledgements and the reserve provide.
 func TestFullDatabaseDrains(t *testing.T) {
+	testutil.Heavy(t)
 	const size = 1000
 	for name, result := range map[string]func(job int) Request{
 		"a smaller result": func(job int) Request { return storing(fmt.Sprint("result", job), size-100, Never) },

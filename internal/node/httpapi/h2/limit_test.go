@@ -176,6 +176,7 @@ func (c *caller) counts() (open, limit int) {
 func slowly(c net.Conn) net.Conn { return slowCPU{c} }
 
 func TestOverloadIsServedInTime(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{0, 100 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -207,6 +208,7 @@ func TestLimitRecovers(t *testing.T) {
 }
 
 func TestRoundTripCostsNoThroughput(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCaller(t, 100*time.Millisecond, func(c net.Conn) net.Conn { return c }, replyWith(0))
@@ -218,6 +220,7 @@ func TestRoundTripCostsNoThroughput(t *testing.T) {
 }
 
 func TestLimitFollowsALongerRoute(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCaller(t, 0, func(c net.Conn) net.Conn { return c }, replyWith(0))

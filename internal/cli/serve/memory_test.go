@@ -131,7 +131,7 @@ func TestDefaultMemoryKeepsData(t *testing.T) {
 		"cache":    {"--cache", "--cache-file", filepath.Join(t.TempDir(), "cache")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "evicting" {
+			if name != "database" {
 				testutil.SoakOnly(t)
 			}
 			var stored int64

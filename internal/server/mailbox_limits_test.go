@@ -107,7 +107,7 @@ func TestAwaitedMessageNeedsNoRoom(t *testing.T) {
 	})
 	c, receiver, body := dial(t, db.WeensyAddr()), dial(t, db.WeensyAddr()), strings.Repeat("b", size)
 	c.ask(t, fmt.Sprintf("send box %d\r\n%s", size, body), "SENT #1\r\n")
-	c.ask(t, "take box 3600000\r\n", fmt.Sprintf("MESSAGE box %d #1 2\r\n%s\r\n", size, body))
+	c.ask(t, "take box 60000\r\n", fmt.Sprintf("MESSAGE box %d #1 2\r\n%s\r\n", size, body))
 	receiver.ask(t, "hello\r\nrecv box 9999999\r\n", "ERROR\r\n") // it waits when this is answered
 	stall(t, db, 12, setOf("k", bigSize)[:600_000])
 	expectPositive(t, dial(t, db.MemcacheAddr()), "buffer_waits")

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"os"
 	"regexp"
 	"strconv"
 	"testing"
@@ -27,6 +28,8 @@ func sumOf(t *testing.T, pattern, text string) (sum float64) {
 // TestServeStartsSmall bounds what a server allocates before its first request. That stays
 // resident, since serving items hardly allocates and so does not start the garbage collector.
 func TestServeStartsSmall(t *testing.T) {
+	t.Setenv("WEENSYDB_TIMEOUT", "") // restores it afterwards
+	os.Unsetenv("WEENSYDB_TIMEOUT")  // to recognize another command's variable, serve builds the grammar of all
 	t.Setenv("WEENSYDB_MEMORY", "64M")
 	c := clitest.Start(t, "serve", "--cache", "--threads", "1", "--memcache", "127.0.0.1:0", "--weensy", "127.0.0.1:0", "--http", "127.0.0.1:0")
 	metrics := fetch(t, "http://"+c.Expect(`^  http +(.*)$`)+"/metrics")

@@ -51,9 +51,9 @@ func TestJobs(t *testing.T) {
 	}
 }
 
-// TestJobsInCluster keeps the keys on another shard than the mailboxes. A plain run uses one route for each check.
+// TestJobsInCluster keeps the keys on another shard than the mailboxes.
 func TestJobsInCluster(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestJobs here and in test/simulated
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 3)
@@ -62,13 +62,11 @@ func TestJobsInCluster(t *testing.T) {
 			{"shard", c.LeaderOf(1).Config.Memcache[0]},
 			{"all", c.MemcacheAddrs()},
 		}
-		for i, route := range routes {
+		for _, route := range routes {
 			db := openClient(t, route.addr)
-			for j, name := range slices.Sorted(maps.Keys(jobChecks)) {
-				if testutil.Full() || j%len(routes) == i {
-					t.Log(route.via, name)
-					jobChecks[name](t, db, route.via+name, c.KeyOn(1, route.via+name))
-				}
+			for _, name := range slices.Sorted(maps.Keys(jobChecks)) {
+				t.Log(route.via, name)
+				jobChecks[name](t, db, route.via+name, c.KeyOn(1, route.via+name))
 			}
 		}
 	})

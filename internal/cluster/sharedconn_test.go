@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -80,6 +81,7 @@ func TestCallersOfOneClientOverlap(t *testing.T) {
 
 // A node does not witness the reads of another shard, so they need a round there.
 func TestCallersOfOneClientOverlapWithShards(t *testing.T) {
+	testutil.SoakOnly(t) // see TestCallersOfOneClientOverlap
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		separateNodes(c.StartSharded(2, 3))
 		tag := c.KeyOn(1, "k")

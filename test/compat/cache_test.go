@@ -9,9 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/testutil"
-
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestSavedCache reads a cache file and an SSD file, which has some of the values.

@@ -52,7 +52,7 @@ type stutter struct {
 	length, period time.Duration
 }
 
-// The stutters of a plain run have names.
+// The stutters that tests select have names.
 var (
 	diskStutter    = stutter{diskStall, 1500 * time.Millisecond, 5 * time.Second}
 	processStutter = stutter{processStall, 800 * time.Millisecond, 2600 * time.Millisecond}
@@ -139,8 +139,7 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 		s.wantHealthy()
 	}
 	for i, st := range stutters {
-		sample := st.is(diskStutter) || st.is(linkStutter)
-		runSlowScript(t, st.String(), sample, func(s script) {
+		runSlowScript(t, st.String(), st.is(diskStutter), func(s script) {
 			s.LeaseReads = i%2 == 1
 			s.Start(3)
 			wantHandover(s, st)

@@ -140,7 +140,7 @@ func TestCompleteCoversAcknowledgedWrites(t *testing.T) {
 }
 
 func TestStoreOutageThatSpansASnapshot(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestOutageBeyondTheRetainedLogLeavesNoGap
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
 		r.store.SetFault(func(string, string) error { return archivetest.ErrDown })

@@ -132,6 +132,7 @@ func TestStandbyWaitsOnceForAnotherHistory(t *testing.T) {
 }
 
 func TestRestartWaitsOnlyAfterACrashOfBoth(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRestartsLeaveNoGap
 	restart := func(r *rig) {
 		r.stop()
 		r.startNode()
@@ -363,7 +364,7 @@ func TestCopyLeavesALiveArchiveAlone(t *testing.T) {
 
 // The marks of the original are two minutes old, as they also are while its archiver catches up.
 func TestCopyLeavesALaggingArchiverAlone(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestCopyLeavesALiveArchiveAlone
 	simulate(t, func(r *rig) {
 		r.stop()
 		r.node.Config.Now = func() time.Time { return time.Now().Add(-2 * time.Minute) }

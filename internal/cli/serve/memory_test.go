@@ -170,6 +170,7 @@ func send(t *testing.T, db *instance, requests, last string) string {
 
 // Removed items neither raise the limit at the next start, nor does their space count against the lower one.
 func TestDefaultMemoryIgnoresRemovedItems(t *testing.T) {
+	testutil.SoakOnly(t) // see TestDefaultMemoryKeepsData
 	var sets, deletes strings.Builder
 	for i := range 12_000 {
 		fmt.Fprintf(&sets, "set k%d 0 0 2000 noreply\r\n%2000d\r\n", i, i)

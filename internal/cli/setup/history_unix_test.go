@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 func TestOlderCopyIsRefused(t *testing.T) {
@@ -148,6 +150,7 @@ func TestOlderCopyWithAnotherGroupIsRefused(t *testing.T) {
 }
 
 func TestKilledRotationCanBeRepeated(t *testing.T) {
+	testutil.SoakOnly(t) // see TestKilledInstallationCanBeRepeated
 	old := generated(t, oneShard+withPassword)
 	for kill, wasKilled := 1, true; wasKilled; kill += 2 {
 		s := old.copy()

@@ -103,6 +103,9 @@ func (h *host) wantMemberUndisturbed() {
 func TestFailedInstallationChangesNothing(t *testing.T) {
 	for _, tr := range transitions(t) {
 		t.Run(tr.name, func(t *testing.T) {
+			if tr.name != "renewal of a member" && tr.name != "adoption" {
+				testutil.SoakOnly(t)
+			}
 			_, steps := tr.complete(t)
 			h := tr.prepare(t)
 			before, failures := h.state(), 0

@@ -64,7 +64,7 @@ func TestListingsUnderChanges(t *testing.T) {
 	}{"roomy": {64 << 20, false}, "full": {4 << 20, false}, "evicting": {4 << 20, true}} {
 		t.Run(name, func(t *testing.T) {
 			if !c.evict {
-				testutil.Heavy(t)
+				testutil.SoakOnly(t)
 			}
 			seed := testutil.Seed(t)
 			s := newOrderStorm(t, checkedTable(t, c.memory, 1000, c.evict), seed)

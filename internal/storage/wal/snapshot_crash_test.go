@@ -245,7 +245,7 @@ func TestSnapshotEveryStep(t *testing.T) {
 		}
 		for at := 0; ; at += step {
 			crashed := false
-			for n := range uint64(4) {
+			for n := range testutil.Pick[uint64](2, 4) {
 				w := newWorld(first, mode) // the same up to the crash
 				w.disk = sim.NewDisk(first + n)
 				w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}

@@ -162,7 +162,7 @@ func TestRollingRestart(t *testing.T) {
 
 // While a follower is down, other nodes run at its address.
 func TestImpostorsFailNoCall(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestHostile
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

@@ -269,7 +269,7 @@ func TestJobsInFullDatabase(t *testing.T) {
 }
 
 func TestLargestMessageInTransaction(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestJobs
 	t.Parallel()
 	const size = 9 << 20
 	local := openServerWith(t, weensydb.Config{Memory: 1 << 30, MaxItemSize: size + 100})

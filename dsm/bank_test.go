@@ -171,6 +171,7 @@ func TestFourProcessesMoveMoney(t *testing.T) {
 // TestRegionSurvivesLostLeaders kills or stops the leader while each teller uses its own attachment.
 // No call fails, every View has the right total, and no transfer is lost or repeated.
 func TestRegionSurvivesLostLeaders(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRegionOutlivesItsServer
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

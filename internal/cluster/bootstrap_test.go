@@ -240,6 +240,7 @@ func TestWaitingNodeWithstandsStrangers(t *testing.T) {
 }
 
 func TestBootstrapUnderSilentPartitions(t *testing.T) {
+	testutil.SoakOnly(t) // see TestMoveNeedsBootstrap
 	simulate(t, func(t *testing.T, empty *clustertest.Cluster) {
 		f := newFleet(t, empty, 3)
 		f.publish(f.Members...)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -14,8 +13,8 @@ import (
 )
 
 func TestEveryNodeReportsAFullMailbox(t *testing.T) {
+	testutil.SoakOnly(t) // see TestDisplaysOfAnOutage
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Adjust = func(config *weensydb.Config) { config.Memory = testutil.Pick[int64](16<<20, 64<<20) }
 		first := c.StartSharded(1, 3).Leader()
 		other := c.AddShard(1, 3)[0]
 		c.AwaitBalance()

@@ -11,6 +11,7 @@ import (
 
 // A lower default of --memory must not stop or exclude a node of a cluster that was filled under the higher one.
 func TestMemoryRisesForTheData(t *testing.T) {
+	testutil.SoakOnly(t) // see TestJoiningNodeKeepsTheLimit
 	const lower, higher = 16 << 20, 32 << 20
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 64 << 20 // so that the members' limits change only in the log

@@ -52,6 +52,7 @@ func wantPut(t *testing.T, watch *bufio.Reader, value string) {
 // Stalled watchers of different prefixes share one copy of an event. Their next ones are stubs, which they
 // load from the log of the next leader.
 func TestStalledWatchersShareAnEvent(t *testing.T) {
+	testutil.SoakOnly(t) // see TestStalledWatchersReturnTheirReadAhead
 	for _, shards := range []int{0, 2} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {

@@ -4,10 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
 func TestUnavailableShardEndsStockConnections(t *testing.T) {
+	testutil.SoakOnly(t) // see TestUnavailableShard
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 3)
 		keys := keyPerShard(c, "k")

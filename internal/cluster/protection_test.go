@@ -84,6 +84,7 @@ func TestRecoveredNodeWithoutUsersStops(t *testing.T) {
 }
 
 func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
+	testutil.SoakOnly(t) // see TestNodeWithoutUsersStops
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: authtest.File(t, "root secret read")})
 		check(t, err)
@@ -91,18 +92,18 @@ func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
 		roll := func(security *weensydb.Security) {
 			for _, m := range c.Members {
 				restartWith(m, security)
-				time.Sleep(testutil.Pick(5*time.Second, 20*time.Second))
+				time.Sleep(20 * time.Second)
 				for _, other := range c.Members {
 					check(t, other.Err())
 				}
 			}
 			c.AwaitVoters(3)
 		}
-		for range testutil.Pick(1, 2) {
+		for range 2 {
 			roll(security)
 			wantStopWithoutUsers(t, c, c.Follower())
 			unprotect(t, c)
-			time.Sleep(testutil.Pick(10*time.Second, time.Minute))
+			time.Sleep(time.Minute)
 			roll(nil)
 			set(t, dialMember(t, c.Leader()), "k", "v")
 		}
@@ -142,6 +143,7 @@ func wantExposure(t *testing.T, c *clustertest.Cluster, open *clustertest.Member
 }
 
 func TestShardWithoutUsers(t *testing.T) {
+	testutil.SoakOnly(t) // see TestMemberWithoutUsers
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		requireUsers(t, c)
 		c.Start(3).EnableShards()

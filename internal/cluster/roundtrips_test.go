@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -58,6 +59,7 @@ func (r requester) lock(name string) string {
 
 // The manual states these counts, in docs/shards.md and docs/locks.md.
 func TestRoundTrips(t *testing.T) {
+	testutil.SoakOnly(t) // see TestIndependentClientsWaitForOneRound
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(3, 3)
 		c.Net.SetLatency(time.Microsecond)

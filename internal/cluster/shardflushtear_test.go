@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
 // TestDelayedFlushTearsNoTransaction commits a transaction while one of three shards has flushed. It has to wait
 // for the others, or their flushes would remove their parts.
 func TestDelayedFlushTearsNoTransaction(t *testing.T) {
+	testutil.SoakOnly(t) // see TestDelayedFlushIsInherited
 	for _, c := range []struct {
 		early  int
 		shards [2]int

@@ -90,6 +90,7 @@ func TestRecoveredCoordinatorFindsAnAddedShard(t *testing.T) {
 }
 
 func TestForgottenShardKeepsItsData(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRecoveryOfShards
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		first, second, key := missAddition(t, c)
 		second.PowerOff()
@@ -202,6 +203,7 @@ func TestAbandonReusesNoToken(t *testing.T) {
 }
 
 func TestRecoveredCoordinatorGivesUpARemovedShard(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRecoveryOfShards
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		first := c.StartSharded(2, 1).Leader()
 		keys := keyPerShard(c, "k")
@@ -302,6 +304,7 @@ func TestClusterBesideLivingShardsIsCritical(t *testing.T) {
 }
 
 func TestSurvivorFromBeforeShards(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRecoveryOfShards
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		first := c.Start(1).Leader()
 		wantReplies(t, first, nil, fillPrefix+"mn\n", "MN\n")
@@ -327,8 +330,9 @@ func TestSurvivorFromBeforeShards(t *testing.T) {
 
 // Giving up a shard skips positions. A survivor from before that is still behind after its own skip.
 func TestRecoveryPassesEarlierGaps(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRecoveryOfShards
 	t.Parallel()
-	for victim := range testutil.Pick(1, 2) {
+	for victim := range 2 {
 		t.Run(fmt.Sprint(victim), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.StartSharded(4, 1)

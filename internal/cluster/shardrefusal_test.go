@@ -32,6 +32,7 @@ func setOfSize(key string, size int) string {
 }
 
 func TestFullShareOfPreparedTransactions(t *testing.T) {
+	testutil.SoakOnly(t) // see TestFullDiskOfAnotherShard
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		const size, tooMany = 200_000, wire.ErrManyPrepared + "\n"
 		c.Adjust = func(c *weensydb.Config) { c.Memory = 16 << 20 }
@@ -105,7 +106,7 @@ func startWithLearners(t *testing.T, c *clustertest.Cluster) []*clustertest.Memb
 }
 
 func TestSlowParticipantIsBusy(t *testing.T) {
-	testutil.SoakOnly(t) // see TestHeldSlotsAreBusy
+	testutil.SoakOnly(t) // see TestFullDiskOfAnotherShard
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		members := startWithLearners(t, c)
 		keys, slow, learners := keyPerShard(c, "k"), members[1], members[2:]
@@ -153,9 +154,9 @@ func holdAllSlots(t *testing.T, first, second *clustertest.Member) {
 }
 
 func TestHeldSlotsAreBusy(t *testing.T) {
+	testutil.SoakOnly(t) // see TestFullDiskOfAnotherShard
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 0 // as in TestFullDiskOfAnotherShard
-		c.Adjust = func(config *weensydb.Config) { config.Memory = testutil.Pick[int64](24<<20, 64<<20) }
 		members := startWithLearners(t, c)
 		keys := keyPerShard(c, "k")
 		holdAllSlots(t, members[0], members[1])

@@ -111,6 +111,7 @@ func beginReply(t *testing.T, m *clustertest.Member, request string) (first stri
 }
 
 func TestWatchesFollowGrowthAndShrinking(t *testing.T) {
+	testutil.SoakOnly(t) // see TestStreamsOverTwoShards
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(1)
 		first, counts := c.Leader(), map[string]int{}

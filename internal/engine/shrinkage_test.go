@@ -97,7 +97,7 @@ func (db *shrinkingDB) wantSnapshots(when, want string) {
 }
 
 func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestDataThatFitsALowerLimitIsCompacted
 	const count = 6000
 	for name, shrink := range map[string]func(db *shrinkingDB){
 		"flush":  func(db *shrinkingDB) { db.each(1, store.Request{Op: store.Flush}) },

@@ -141,7 +141,7 @@ func TestLargeItemsOnSSD(t *testing.T) {
 }
 
 func TestWarmRestartWithChangedSSDFiles(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestWarmRestartWithOtherSSD
 	t.Parallel()
 	const items, size = 160, 100_000
 	c := newTestCache(t, 16<<20, 16<<20)

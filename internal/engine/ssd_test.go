@@ -91,7 +91,7 @@ func TestFullSSDEvictsOldestRegion(t *testing.T) {
 }
 
 func TestStubsFillMemory(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestSSDKeepsWhatFits
 	t.Parallel()
 	c := newTestCache(t, 64<<20)
 	c.files.MinValue = 1

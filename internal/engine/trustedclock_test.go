@@ -76,12 +76,9 @@ func TestLastingClockStepIsConfirmed(t *testing.T) {
 
 // TestDelayDuringClockStep checks that a delay has its length, whichever of the two times turns out to be right.
 func TestDelayDuringClockStep(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestLastingClockStepIsConfirmed
 	for name, back := range map[string]time.Duration{"the step lasts": 0, "the step is undone": day} {
 		t.Run(name, func(t *testing.T) {
-			if back == 0 {
-				testutil.SoakOnly(t)
-			}
 			withTrustedClock(t, func(s *simDB) {
 				s.step(day)
 				send := lock.Request{Op: lock.SendAfter, Names: []string{"jobs"}, TTL: time.Hour.Milliseconds()}

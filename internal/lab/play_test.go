@@ -77,6 +77,7 @@ func TestFaultOutlastsRun(t *testing.T) {
 // TestPlayAgreesWithTheSimulator checks that each scenario's own run is the one that TestTraces records, and that a
 // run which a search passes is green.
 func TestPlayAgreesWithTheSimulator(t *testing.T) {
+	testutil.SoakOnly(t) // see TestPlay
 	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		want, failure := lesson(t, s)

@@ -121,6 +121,7 @@ func TestImportMessagesExceedsLimitsOnlyForAnAdmin(t *testing.T) {
 }
 
 func TestImportMessagesOfAnySize(t *testing.T) {
+	testutil.SoakOnly(t) // see TestImportMessagesKeepsOrderAndDelays
 	t.Parallel()
 	bodies := []string{"first", strings.Repeat("x", 9<<20)}
 	backup, dir := backupWith(t, bodies), t.TempDir()

@@ -82,6 +82,7 @@ func TestMoveWorksInBatches(t *testing.T) {
 }
 
 func TestMoveLargeMessages(t *testing.T) {
+	testutil.SoakOnly(t) // see TestMoveWorksInBatches
 	t.Parallel()
 	server := dbtest.OpenUnsynced(t, weensydb.Config{Memory: 256 << 20}).MemcacheAddr()
 	bodies := slices.Concat([]string{""}, numbered(12, 900<<10), []string{"", "last"})

@@ -74,6 +74,7 @@ SHARD  ID  ADDRESS  ROLE                   REQUESTS/S  CPU  FSYNC  ROUND TRIPS
 }
 
 func TestTopOnAFullServer(t *testing.T) {
+	testutil.SoakOnly(t) // see TestTopOutput
 	users := authtest.File(t, "shop secret read,write", "oscar secret admin")
 	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: users})
 	check(t, err)

@@ -25,12 +25,7 @@ type deposal struct {
 }
 
 func runDeposal(t *testing.T, name string, shards int, steps func(d deposal)) {
-	runSlowDeposal(t, name, true, shards, steps)
-}
-
-// runSlowDeposal is to runDeposal what runSlowScript is to runScript.
-func runSlowDeposal(t *testing.T, name string, sample bool, shards int, steps func(d deposal)) {
-	runSlowScript(t, name, sample, func(s script) {
+	runScript(t, name, func(s script) {
 		key := "key"
 		if shards == 1 {
 			s.Start(3)
@@ -75,9 +70,10 @@ func (d deposal) wantNoLoss(value string) {
 }
 
 func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
+	testutil.SoakOnly(t) // see TestDeposedLeaderCountsLostWrites
 	t.Parallel()
 	for shards := 1; shards <= 2; shards++ {
-		runSlowDeposal(t, fmt.Sprint("once and in order with ", shards, " shards"), shards == 1, shards, func(d deposal) {
+		runDeposal(t, fmt.Sprint("once and in order with ", shards, " shards"), shards, func(d deposal) {
 			inBinary := func(value string) string {
 				header := []byte{0: 0x80, 1: 0x19, 3: byte(len(d.key)), 11: byte(len(d.key) + len(value)), 23: 0}
 				return string(header) + d.key + value
@@ -104,7 +100,7 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 			d.wantNoLoss("0abcdefghij")
 			d.ask(d.m, "mailboxes\n", "MAILBOX box 2 ", 1)
 		})
-		runSlowDeposal(t, fmt.Sprint("between replies with ", shards, " shards"), shards == 2, shards, func(d deposal) {
+		runDeposal(t, fmt.Sprint("between replies with ", shards, " shards"), shards, func(d deposal) {
 			d.Net.Isolate(d.m.Host)
 			conn := d.dial(d.m)
 			unparsed := quietAppend(d.key, "c") + appendRequest(d.key, "Y", "") + "get x\n" +
@@ -129,14 +125,14 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 		}
 		d.wantNoLoss(fmt.Sprint(count))
 	})
-	runSlowDeposal(t, "a long pipeline with the flag q", false, 1, func(d deposal) {
+	runDeposal(t, "a long pipeline with the flag q", 1, func(d deposal) {
 		const count = 30_000 // more than a share and an input buffer
 		d.Net.Isolate(d.m.Host)
 		d.sendAndClose(d.m, strings.Repeat("ma "+d.key+" q\n", count))
 		d.heal()
 		d.wantNoLoss(fmt.Sprint(count))
 	})
-	runSlowDeposal(t, "a client that never reads", false, 1, func(d deposal) {
+	runDeposal(t, "a client that never reads", 1, func(d deposal) {
 		d.Net.Isolate(d.m.Host)
 		conn := d.dial(d.m)
 		conn.send("ma " + d.key + " q\n")
@@ -183,7 +179,7 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 		d.wantNoLoss("0abc")
 	})
 	for name, request := range map[string]string{"flush": "flush_all noreply\n", "bulk delete": "delete_prefix k noreply\n"} {
-		runSlowDeposal(t, "around a "+name, name == "flush", 1, func(d deposal) {
+		runDeposal(t, "around a "+name, 1, func(d deposal) {
 			d.Net.Isolate(d.m.Host)
 			for _, request := range []string{quietSet("kept", "v"), request, quietSet("key", "new")} {
 				d.sendAndClose(d.m, request)
@@ -196,7 +192,7 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 	for name, request := range map[string]string{
 		"flush": "flush_all noreply\n", "exchange": "exch key other noreply\n", "send": "send box 1 noreply\nm\n",
 	} {
-		runSlowDeposal(t, "the last committed record is a "+name, name == "send", 1, func(d deposal) {
+		runDeposal(t, "the last committed record is a "+name, 1, func(d deposal) {
 			d.ask(d.m, setRequest("other", "1"), "STORED", 1)
 			d.deafen()
 			d.sendAndClose(d.m, request)

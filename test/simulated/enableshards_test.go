@@ -45,6 +45,7 @@ func (s script) keepWriting(addrs string) (stop func()) {
 }
 
 func TestJoinerEnablesShards(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRequestWaitsWhileShardsAreEnabled
 	t.Parallel()
 	runFleet(t, "no write fails", oneShard, func(f *fleet) {
 		f.launch(f.Members...)

@@ -80,6 +80,7 @@ func TestFailoverTime(t *testing.T) {
 }
 
 func TestNoNeedlessElection(t *testing.T) {
+	testutil.SoakOnly(t) // see TestBusyLeaderStays
 	t.Parallel()
 	for name, disturb := range map[string]func(s script, follower *clustertest.Member){
 		"a follower's handshakes are reset too": func(_ script, follower *clustertest.Member) {
@@ -104,7 +105,7 @@ func TestNoNeedlessElection(t *testing.T) {
 			s.LeaseReads = true
 			leader, follower := s.Start(3).Leader(), s.Follower()
 			term := leader.Status().Term
-			for i := range testutil.Pick(1, 3) {
+			for i := range 3 {
 				disturb(s, follower)
 				s.ask(leader, setRequest("key", fmt.Sprint(i)), "STORED", 1)
 				s.wantValue(follower, "key", fmt.Sprint(i))
@@ -142,6 +143,7 @@ func (s script) startSlowly(m *clustertest.Member, d time.Duration) (wait func()
 }
 
 func TestLoadingLeader(t *testing.T) {
+	testutil.SoakOnly(t) // see TestFailoverTime
 	t.Parallel()
 	// In each script, the first of three nodes has the only available copy of a write.
 	start := func(s script) (longest, behind *clustertest.Member) {
@@ -160,7 +162,7 @@ func TestLoadingLeader(t *testing.T) {
 		s.within(3*time.Second, "the outage", func() { s.wantValue(behind, "key", "v") })
 		s.ask(behind, setRequest("key", "w"), "STORED", 1)
 	})
-	runSlowScript(t, "the first node to load serves", false, func(s script) {
+	runScript(t, "the first node to load serves", func(s script) {
 		longest, behind := start(s)
 		behind.Kill()
 		defer s.startSlowly(longest, time.Minute)()

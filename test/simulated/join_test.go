@@ -111,6 +111,7 @@ func fillDisk(t *testing.T, m *clustertest.Member) {
 // which the leader has admitted but not heard from yet. The leader connects again after a second, and with
 // the longer fsyncs that process is then still creating its directory.
 func TestJoinRequestOutlivesItsProcess(t *testing.T) {
+	testutil.SoakOnly(t) // see TestDamagedMemberJoinsAgain
 	t.Parallel()
 	for _, fsync := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond} {
 		runScript(t, fmt.Sprint("fsync ", fsync), func(s script) {

@@ -150,6 +150,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 }
 
 func TestFormerLeaderRests(t *testing.T) {
+	testutil.SoakOnly(t) // see TestSlowLeaderHandsOver
 	runScript(t, "it is no successor", func(s script) {
 		slow := s.Start(3).Leader()
 		s.wantRecovery(slow, limpNamed("thin uplink"))
@@ -165,7 +166,7 @@ func TestFormerLeaderRests(t *testing.T) {
 		s.lead(slow) // an operator may still choose it
 		s.wantHealthy()
 	})
-	runSlowScript(t, "the warning ends", false, func(s script) {
+	runScript(t, "the warning ends", func(s script) {
 		slow := s.Start(3).Leader()
 		s.wantRecovery(slow, limpNamed("thin uplink"))
 		endLimps(slow)
@@ -179,9 +180,10 @@ func TestFormerLeaderRests(t *testing.T) {
 }
 
 func TestSlowFollower(t *testing.T) {
+	testutil.SoakOnly(t) // see TestStutteringFollowerIsNamed
 	hung := limp{"hung disk", group.SlowDisk, 100, func(m *clustertest.Member) { m.SetExactSyncTime(20 * time.Second) }}
 	for _, l := range []limp{hung, limpNamed("200 kbit"), limpNamed("large packets lost"), limpNamed("starved")} {
-		runSlowScript(t, l.name, l.name == hung.name, func(s script) {
+		runScript(t, l.name, func(s script) {
 			slow := s.Start(3).Follower()
 			began := time.Now()
 			p := startPoller(s.t, l.size, s.without(slow)...)
@@ -206,7 +208,7 @@ func TestSlowFollower(t *testing.T) {
 			s.wantHealthy()
 		})
 	}
-	runSlowScript(t, "both disks hang", false, func(s script) {
+	runScript(t, "both disks hang", func(s script) {
 		leader := s.Start(3).Leader()
 		p := startPoller(s.t, 100, leader)
 		defer p.stop()
@@ -244,6 +246,7 @@ func TestSlowFollower(t *testing.T) {
 }
 
 func TestSlowNodeBecomesVoter(t *testing.T) {
+	testutil.SoakOnly(t) // see TestSlowLeaderHandsOver
 	runScript(t, "slow disk", func(s script) {
 		slow := s.Start(3).Follower()
 		slow.Kill()
@@ -255,7 +258,7 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 		slow.Start()
 		s.AwaitVoters(3)
 	})
-	runSlowScript(t, "distant learners", false, func(s script) {
+	runScript(t, "distant learners", func(s script) {
 		s.Net.SetDistance(200 * time.Millisecond)
 		p := startPoller(s.t, 100, s.Start(1).Leader())
 		defer p.stop()
@@ -263,7 +266,7 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 		s.Add().Start()
 		testutil.Eventually(s.t, "the learners vote", func() bool { return s.Members[2].Status().Voter })
 	})
-	runSlowScript(t, "not if it falls behind", false, func(s script) {
+	runScript(t, "not if it falls behind", func(s script) {
 		slow := s.Start(3).Follower()
 		slow.Kill()
 		p := startPoller(s.t, 4000, s.without(slow)...)
@@ -279,9 +282,9 @@ func TestSlowNodeBecomesVoter(t *testing.T) {
 }
 
 func TestRemediesForSlowLeader(t *testing.T) {
+	testutil.SoakOnly(t) // see TestSlowLeaderHandsOver
 	for _, name := range []string{"fsync of 2 s", "200 kbit", "large packets lost"} {
 		l := limpNamed(name)
-		sample := name == "fsync of 2 s"
 		start := func(s script) (slow *clustertest.Member, p *poller) {
 			slow = s.Start(3).Leader()
 			p = startPoller(s.t, l.size, s.Members...)
@@ -290,7 +293,7 @@ func TestRemediesForSlowLeader(t *testing.T) {
 			return slow, p
 		}
 		for i := range 2 {
-			runSlowScript(t, fmt.Sprintf("transfer to follower %d, %s", i, name), sample && i == 0, func(s script) {
+			runScript(t, fmt.Sprintf("transfer to follower %d, %s", i, name), func(s script) {
 				slow, p := start(s)
 				defer p.stop()
 				next := s.without(slow)[i]
@@ -302,7 +305,7 @@ func TestRemediesForSlowLeader(t *testing.T) {
 				}
 			})
 		}
-		runSlowScript(t, "SIGTERM, "+name, sample, func(s script) {
+		runScript(t, "SIGTERM, "+name, func(s script) {
 			slow, p := start(s)
 			defer p.stop()
 			s.wantQuickSuccessor(slow)

@@ -54,6 +54,7 @@ func TestReadinessWithShards(t *testing.T) {
 }
 
 func TestSlowLinkIsNoClockSkew(t *testing.T) {
+	testutil.SoakOnly(t) // see TestClockScripts
 	runScript(t, "one direction", func(s script) {
 		s.ElectionTimeout = 3 * time.Second
 		slow := s.Start(3).Follower()

@@ -134,8 +134,9 @@ func wantExplanations(t *testing.T, p *poller, length time.Duration, nodes func(
 
 // TestFailuresAreExplained gives all nodes the same fault, so that no handover helps.
 func TestFailuresAreExplained(t *testing.T) {
+	testutil.SoakOnly(t) // see TestSlowLeaderHandsOver
 	for _, l := range limps {
-		runSlowScript(t, l.name, l.name == "fsync of 2 s" || l.name == "large packets lost", func(s script) {
+		runScript(t, l.name, func(s script) {
 			var nodes []*cluster.Node
 			for _, m := range s.Start(3).Members {
 				nodes = append(nodes, m.Node)

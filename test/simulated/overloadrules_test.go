@@ -98,6 +98,7 @@ func TestOverloadKeepsOrder(t *testing.T) {
 }
 
 func TestOverloadRefusesOnlyNewWrites(t *testing.T) {
+	testutil.SoakOnly(t) // see TestOverload
 	t.Parallel()
 	runBesieged(t, "kept", func(s script, m *clustertest.Member, _ func()) {
 		const late = 100 * time.Millisecond

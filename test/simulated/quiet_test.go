@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -54,9 +55,10 @@ func (s script) wantDroppedByStop(m *clustertest.Member, want uint64) {
 }
 
 func TestQuietWritesBehindAnotherRequest(t *testing.T) {
+	testutil.SoakOnly(t) // see TestQuietWrites
 	t.Parallel()
 	for name, between := range map[string]string{"get": "get x\n", "set": setRequest("x", "v"), "version": "version\n"} {
-		runSlowScript(t, "a stop ends the connection at a "+name, name == "get", func(s script) {
+		runScript(t, "a stop ends the connection at a "+name, func(s script) {
 			m := s.Start(5).Follower()
 			conn := s.dial(m)
 			s.killBeforeSlowElection(s.Leader())

@@ -29,6 +29,7 @@ func (s script) wantRefusalReported(m *clustertest.Member, key, write string) {
 }
 
 func TestRefusedQuietWrites(t *testing.T) {
+	testutil.SoakOnly(t) // see TestQuietWrites
 	t.Parallel()
 	refused := []string{strings.Repeat("x", 3<<19), strings.Repeat("x", 2<<20)} // for memory, and for its size
 	runScript(t, "on every route", func(s script) {

@@ -85,6 +85,7 @@ func TestTopFindsSlowNodes(t *testing.T) {
 }
 
 func TestTopWithSilentNodesAndNoLeader(t *testing.T) {
+	testutil.SoakOnly(t) // see TestTopFindsSlowNodes
 	runScript(t, "shard 0 has no quorum", func(s script) {
 		s.StartSharded(2, 3)
 		s.Net.Isolate(s.Members[0].Host)

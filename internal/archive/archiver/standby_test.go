@@ -88,6 +88,7 @@ func TestStandbyListsSeldom(t *testing.T) {
 
 // TestOnlyALossWithdrawsTheTime has a standby watch a new run that gets no base.
 func TestOnlyALossWithdrawsTheTime(t *testing.T) {
+	testutil.SoakOnly(t) // see TestLostObjectsBeginARun
 	for name, lost := range map[string]bool{"loss": true, "gap": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
@@ -116,6 +117,7 @@ func TestOnlyALossWithdrawsTheTime(t *testing.T) {
 }
 
 func TestStandbyWaitsOnceForAnotherHistory(t *testing.T) {
+	testutil.SoakOnly(t) // see TestSecondArchiverStandsByAndTakesOver
 	simulate(t, func(r *rig) {
 		active, standby := r.startPair()
 		standby.cut.Store(true)
@@ -381,16 +383,13 @@ func TestCopyLeavesALaggingArchiverAlone(t *testing.T) {
 }
 
 func TestCopyThatTookOverDuringAnOutage(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestCopyLeavesALiveArchiveAlone
 	for name, test := range map[string]struct{ cloneWrites, restarts bool }{
 		"the archiver was down":    {cloneWrites: true, restarts: true},
 		"the archiver was cut off": {cloneWrites: true},
 		"the copy is idle":         {restarts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if test.restarts {
-				testutil.SoakOnly(t)
-			}
 			simulate(t, func(r *rig) {
 				original, clone := newSites(r)
 				busy := []*site{original}

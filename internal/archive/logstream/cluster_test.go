@@ -48,6 +48,7 @@ func TestStreamOfAFollowerOutlastsFailovers(t *testing.T) {
 }
 
 func TestStreamOutlastsChangesOfShards(t *testing.T) {
+	testutil.SoakOnly(t) // see TestStreamOfShards
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		addr := addrOf(c.Start(1).Leader())
 		r, w, operator := follow(t, addr), newWriter(t, addr), newWriter(t, addr)

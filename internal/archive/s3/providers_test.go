@@ -57,7 +57,7 @@ var providers = []provider{
 	{name: "Cloudflare R2", behaviors: []behavior{needsEqualParts, oneWriteASecond}, soakOnly: true},
 	{name: "Cloudflare R2 with a lock", behaviors: []behavior{needsEqualParts, locks(409, "ObjectLockedByBucketPolicy")}},
 	{name: "Ceph", behaviors: []behavior{joinsSlowly}, soakOnly: true},
-	{name: "Ceph behind a proxy", behaviors: []behavior{behindAProxy(joinsSlowly)}},
+	{name: "Ceph behind a proxy", behaviors: []behavior{behindAProxy(joinsSlowly)}, soakOnly: true},
 	{name: "joining ends with the connection", behaviors: []behavior{joinsWhileConnected}, soakOnly: true},
 	{name: "Storj with managed encryption", soakOnly: true},
 	{name: "ignored conditions and a lock", behaviors: []behavior{ignoresConditions, locks(403, "AccessDenied")}, singleWriter: true,

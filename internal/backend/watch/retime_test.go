@@ -284,7 +284,7 @@ func randomSessionRequest(random *rand.Rand, now int64) store.Request {
 }
 
 func TestWatcherResumesAcrossShortTouches(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestResumedWatchHandlesEveryKind
 	random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	withShortTouches(t, func(f *fixture) {
 		follower := f.follow("s")

@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/storage/quota"
+	"weensydb/internal/testutil"
 )
 
 // privateFiles names the files of a bundle that not everyone can read, with their readers.
@@ -304,6 +305,7 @@ func failingAt(n int) func() error {
 }
 
 func TestFailedWriteChangesNothing(t *testing.T) {
+	testutil.SoakOnly(t) // see TestFailedInstallationChangesNothing
 	for _, s := range []*site{newSite(t), generated(t, oneShard+shop)} {
 		s.write(descriptionName, replaced(t, oneShard, "db3", "db4"))
 		before := stateOf(t, s.dir)

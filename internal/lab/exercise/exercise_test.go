@@ -282,6 +282,7 @@ func TestRunNamesRecords(t *testing.T) {
 
 // The run has one client and one fault, and standard error has only what was printed in that run.
 func TestSmallestRun(t *testing.T) {
+	testutil.SoakOnly(t) // see TestPythonSolutions
 	p := gradePython(t, variant{"rpc", smallest, "self.replies[str(call)] = None", `print("executing")`, "red: a call executes at most once"})
 	commands := slices.DeleteFunc(p.Run.Events, func(e trace.Event) bool { return e.Kind != trace.Command })
 	if len(commands) != 1 || strings.Count(p.Run.Script, "\n") != 1 || len(strings.Fields(p.Stderr)) != 2 {

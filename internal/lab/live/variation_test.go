@@ -74,6 +74,9 @@ func TestRecordedClicks(t *testing.T) {
 				t.Errorf("%s: %+v leads to %q", l.ID, c, caption)
 			}
 		}
+		if !testutil.Full() {
+			break // A plain run has one lesson.
+		}
 	}
 }
 

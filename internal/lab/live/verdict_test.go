@@ -34,6 +34,7 @@ func TestVerdicts(t *testing.T) {
 
 // TestConclusions crashes a node at a step of a lesson. Each expectation is a course.Pattern for the whole text.
 func TestConclusions(t *testing.T) {
+	testutil.SoakOnly(t) // see TestVerdicts
 	const holds = "All invariants hold."
 	for _, c := range []struct {
 		lesson     string
@@ -76,6 +77,7 @@ func TestConclusions(t *testing.T) {
 
 // TestRaftWithoutMajority crashes two nodes, and restarts one of them at the very end.
 func TestRaftWithoutMajority(t *testing.T) {
+	testutil.SoakOnly(t) // see TestVerdicts
 	for _, id := range []string{"raft-election", "slow-leader"} {
 		trial := newTrial(t, id)
 		v := trial.click(trial.own, "crash", "1", trial.own.Steps[4].Row)

@@ -135,6 +135,7 @@ func TestMoveNeedsRightsOnItsTarget(t *testing.T) {
 }
 
 func TestRemoveMessagesOfAFullDatabase(t *testing.T) {
+	testutil.SoakOnly(t) // see TestRemoveMessages
 	t.Parallel()
 	r, ctx := newRig(t, weensydb.Config{Memory: 32 << 20, Durability: weensydb.DurabilityNone}), t.Context()
 	for i := range 40 {

@@ -250,7 +250,7 @@ func TestFullMailboxAbortsATransaction(t *testing.T) {
 }
 
 func TestFullMemoryIsDrainedWithRequestIDs(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestRefusalsOfAFullNode
 	t.Parallel()
 	ctx, r := t.Context(), newRig(t, weensydb.Config{Memory: 16 << 20, Durability: weensydb.DurabilityNone})
 	const mailboxes, jobs = 8, 200

@@ -36,7 +36,7 @@ const churnKeys = 8000
 // Table that is nearly full, and compares it with a map. What the Table refused
 // did not happen.
 func TestChurn(t *testing.T) {
-	testutil.Sequential(t)
+	testutil.SoakOnly(t) // see TestModel
 	t.Parallel()
 	for _, evict := range []bool{false, true} {
 		t.Run(fmt.Sprintf("evict=%v", evict), func(t *testing.T) { churn(t, evict) })

@@ -292,7 +292,7 @@ func TestSnapshotWaitsForARecord(t *testing.T) {
 }
 
 func TestApplyExceedsTheLimitAndStillCompacts(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestApplyBesideSnapshots
 	t.Parallel()
 	var records [][]byte
 	leader, follower := newMember(t, &records, 64<<20), newMember(t, &records, 2<<20)

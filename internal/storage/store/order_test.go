@@ -206,8 +206,8 @@ func TestUnusedIndexIsDropped(t *testing.T) {
 
 // The hash is seeded, so two Tables that get the same writes store and evict the same items.
 func TestListingsTakeNothingFromItems(t *testing.T) {
-	testutil.Heavy(t)
-	for _, evict := range testutil.Pick([]bool{true}, []bool{false, true}) {
+	testutil.SoakOnly(t) // see TestIndexOfAFullTable
+	for _, evict := range []bool{false, true} {
 		var kept [2][]string
 		for lists := range 2 {
 			o := newOrderedTable(t, 8<<20, evict)
@@ -267,7 +267,7 @@ func TestIndexOfAFullTable(t *testing.T) {
 }
 
 func TestListingsOfAFullTableKeepTheirWindows(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestIndexOfAFullTable
 	o := newOrderedTable(t, 8<<20, false)
 	items := o.addSessions(1 << 20)
 	alone := o.scans(func() { o.list("") })

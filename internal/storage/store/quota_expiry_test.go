@@ -49,7 +49,7 @@ func TestExpiredItemsDoNotFillAQuota(t *testing.T) {
 
 // The quota is full of live items, while those of another prefix have expired.
 func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestExpiredItemsDoNotFillAQuota
 	const others = 400_000
 	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 100_000}), t: t}
 	for i := 0; e.set(fmt.Sprint("a:", i), 1, farExpiry) == OK; i++ {

@@ -171,7 +171,7 @@ func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 }
 
 func TestQuotasShareHalfOfTheMemory(t *testing.T) {
-	testutil.Sequential(t)
+	testutil.SoakOnly(t) // see TestQuotaProtectsFromAFlood
 	eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
 		sizes{"a:": sharedMemory, "b:": 3 * sharedMemory}.apply(s.Table)
 		for _, prefix := range []string{"a:", "b:"} {

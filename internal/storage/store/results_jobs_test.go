@@ -177,7 +177,7 @@ func TestWorkersAreRefusedBeforeTheirWork(t *testing.T) {
 }
 
 func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestWorkersAreRefusedBeforeTheirWork
 	const memory = 16 << 20
 	for _, limit := range []int64{memory, memory / 4} {
 		c := newJobClient(t, memory, 20_000, 1)
@@ -203,6 +203,7 @@ func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
 
 // The results of producers do not count against workers.
 func TestWorkersWithoutIDsDrainAnyDatabase(t *testing.T) {
+	testutil.SoakOnly(t) // see TestProducersCannotStopWorkers
 	const memory, jobs = 16 << 20, 20_000
 	c := newJobClient(t, memory, 0, 0)
 	for range jobs {

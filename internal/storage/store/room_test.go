@@ -25,7 +25,7 @@ func setAndRead(tab *Table, prefix string, n, size int) (refused int) {
 }
 
 func TestCacheRefusesNothingThatFits(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestRefusedSetInACache
 	const mib = 1 << 20
 	for name, run := range map[string]func(t *testing.T) (refused int){
 		"all items are read": func(t *testing.T) int {

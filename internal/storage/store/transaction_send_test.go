@@ -157,15 +157,12 @@ func TestFullDatabaseDrains(t *testing.T) {
 
 // The stored results of a take and an ack exceed what a tiny message frees.
 func TestTakenJobCanBeFinished(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestWorkersAreRefusedBeforeTheirWork
 	for name, steps := range map[string]func(job int) []Request{
 		"an ack":        func(int) []Request { return nil },
 		"a result":      func(job int) []Request { return []Request{storing(fmt.Sprint("result", job), 50, Never)} },
 		"a dead letter": func(job int) []Request { return []Request{sending(fmt.Sprint("dead", job/999), 8, 0)} },
 	} {
-		if name != "a dead letter" && !testutil.Full() {
-			continue
-		}
 		e := newEvictingTable(t, EvictNone)
 		for box := range 30 {
 			e.commit(sending(fmt.Sprint("dead", box), 0, 0))
@@ -198,7 +195,7 @@ func TestTakenJobCanBeFinished(t *testing.T) {
 
 // A reply to a new mailbox takes more than its job has freed.
 func TestNewMailboxesAreBounded(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestProducersCannotStopWorkers
 	const quota = 100 << 10
 	for _, quotas := range []sizes{{"0": quota}, nil} {
 		e := newEvictingTable(t, EvictNone)

@@ -176,7 +176,7 @@ func (c *caller) counts() (open, limit int) {
 func slowly(c net.Conn) net.Conn { return slowCPU{c} }
 
 func TestOverloadIsServedInTime(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t) // see TestLimitRecovers
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{0, 100 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

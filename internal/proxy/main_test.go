@@ -107,7 +107,7 @@ func try(conn net.Conn, send, want string) error {
 	io.WriteString(conn, send)
 	got := make([]byte, len(want))
 	if n, err := io.ReadFull(conn, got); string(got[:n]) != want {
-		return fmt.Errorf("%q is answered with %q (%v), want %q", send, got[:n], err, want)
+		return fmt.Errorf("%.500q is answered with %.500q (%v), want %.500q", send, got[:n], err, want)
 	}
 	return nil
 }

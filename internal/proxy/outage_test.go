@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/packet"
 	"weensydb/internal/wire"
 )
@@ -41,11 +43,16 @@ func TestRestartIsHidden(t *testing.T) {
 }
 
 func TestLongGetKeepsTheFailover(t *testing.T) {
+	testutil.Heavy(t)
 	config := weensydb.Config{Dir: t.TempDir(), Memcache: []string{testutil.ReserveAddr(t)}}
 	db := openServer(t, config)
-	client := startProxy(t, db.MemcacheAddr()).dial()
+	r := startProxy(t, db.MemcacheAddr())
 	keys := strings.Repeat(" "+strings.Repeat("k", 99), 3*wire.MaxGetLine/100) + " last\r\n"
-	testutil.Talk(t, client, set("last", "v", "")+"gat 0"+keys, "STORED\r\n"+hit("last", "v")+"END\r\n")
+	var client net.Conn
+	dbtest.InTime(t, shortLease-renewAfter, func() error { // The server stops a gat at the end of its lease.
+		client = r.dial()
+		return try(client, set("last", "v", "")+"gat 0"+keys, "STORED\r\n"+hit("last", "v")+"END\r\n")
+	})
 	testutil.Must(t, db.Close())
 	io.WriteString(client, "get"+keys)
 	openServer(t, config)
